@@ -17,8 +17,8 @@ internal sealed class ClientMetadataCache
     private List<Action<CallFailure?>> _waiting = [];
     private long _lastRequestUs = long.MinValue / 2;
     private int _unchangedRefreshes;
-    private bool _isInFlight,
-        _isRefreshRequested;
+    private RetryingRequest<MetadataResponse>? _inFlight;
+    private bool _isRefreshRequested;
     private volatile ClusterView _view = ClusterView.Empty;
 
     public ClientMetadataCache(ClientCore core)
@@ -41,6 +41,9 @@ internal sealed class ClientMetadataCache
 
     /// <summary>When the last refresh completed or failed, in monotonic microseconds.</summary>
     public long LastRefreshUs { get; private set; } = long.MinValue;
+
+    /// <summary>Why the running refresh is being retried, or null. Read it on the loop.</summary>
+    public CallFailure? PendingFailure => _inFlight?.LastFailure;
 
     /// <summary>The number of refreshes started.</summary>
     public int Requests { get; private set; }
@@ -78,7 +81,7 @@ internal sealed class ClientMetadataCache
     {
         _core.Loop.CheckOwned();
         _isRefreshRequested = true;
-        if (!_isInFlight)
+        if (_inFlight is null)
         {
             var sinceMs = (_core.Loop.NowUs - _lastRequestUs) / 1000;
             var backoffMs = _unchangedRefreshes == 0 ? 0 : _core.GetRetryBackoffMs(_unchangedRefreshes);
@@ -98,17 +101,16 @@ internal sealed class ClientMetadataCache
 
     private void SendRequest()
     {
-        if (_isInFlight)
+        if (_inFlight is not null)
         {
             return;
         }
 
-        _isInFlight = true;
         _isRefreshRequested = false;
         _lastRequestUs = _core.Loop.NowUs;
         Requests++;
         string[] topics = [.. _used];
-        new RetryingRequest<MetadataResponse>
+        _inFlight = new RetryingRequest<MetadataResponse>
         {
             Target = RequestTarget.Any,
             MinVersion = FirstVersionWithTopicIds,
@@ -119,12 +121,13 @@ internal sealed class ClientMetadataCache
             },
             GetError = response => response.ErrorCode,
             OnCompleted = OnResponse,
-        }.Start(_core, _core.Settings.RequestTimeoutMs);
+        };
+        _inFlight.Start(_core, _core.Settings.RequestTimeoutMs);
     }
 
     private void OnResponse(MetadataResponse? response, CallFailure? failure)
     {
-        _isInFlight = false;
+        _inFlight = null;
         LastFailure = failure;
         LastRefreshUs = _core.Loop.NowUs;
         _unchangedRefreshes++;

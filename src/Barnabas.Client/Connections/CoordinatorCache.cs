@@ -6,7 +6,7 @@ namespace Barnabas.Client.Connections;
 internal sealed class CoordinatorCache(ClientCore core)
 {
     private readonly Dictionary<RequestTarget.Coordinator, BrokerAddress> _known = [];
-    private readonly Dictionary<RequestTarget.Coordinator, List<Action<CallFailure?>>> _waiting = [];
+    private readonly Dictionary<RequestTarget.Coordinator, Lookup> _lookups = [];
 
     /// <summary>
     /// Returns the cached coordinator. Otherwise, starts a lookup that calls <paramref name="onResolved"/>, and returns null.
@@ -18,22 +18,26 @@ internal sealed class CoordinatorCache(ClientCore core)
             return address;
         }
 
-        if (_waiting.TryGetValue(target, out var waiting))
+        if (_lookups.TryGetValue(target, out var lookup))
         {
-            waiting.Add(onResolved);
+            lookup.Waiting.Add(onResolved);
             return null;
         }
 
-        _waiting[target] = [onResolved];
-        new RetryingRequest<FindCoordinatorResponse>
+        var request = new RetryingRequest<FindCoordinatorResponse>
         {
             Target = RequestTarget.Any,
             CreateRequest = version => FindCoordinatorMessages.CreateRequest(target, version),
             GetError = response => FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
             OnCompleted = (response, failure) => OnLookupCompleted(target, response, failure),
-        }.Start(core, core.Settings.RequestTimeoutMs);
+        };
+        _lookups[target] = new(request, [onResolved]);
+        request.Start(core, core.Settings.RequestTimeoutMs);
         return null;
     }
+
+    /// <summary>Returns why a running lookup is being retried, or null.</summary>
+    public CallFailure? FindPendingFailure(RequestTarget.Coordinator target) => _lookups.GetValueOrDefault(target)?.Request.LastFailure;
 
     /// <summary>Returns the coordinator's API versions, or null if it is not connected.</summary>
     public BrokerApiVersions? GetApiVersions(RequestTarget.Coordinator target) =>
@@ -62,10 +66,12 @@ internal sealed class CoordinatorCache(ClientCore core)
             Add(target, FindCoordinatorMessages.GetCoordinator(response!));
         }
 
-        _waiting.Remove(target, out var waiting);
-        foreach (var onResolved in waiting!)
+        _lookups.Remove(target, out var lookup);
+        foreach (var onResolved in lookup!.Waiting)
         {
             onResolved(failure);
         }
     }
+
+    private sealed record Lookup(RetryingRequest<FindCoordinatorResponse> Request, List<Action<CallFailure?>> Waiting);
 }

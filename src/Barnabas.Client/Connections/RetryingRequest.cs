@@ -24,7 +24,6 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     private ClientCore _core = null!;
     private LoopTimer _retryTimer = null!,
         _deadline = null!;
-    private CallFailure? _lastFailure;
     private int _attempts,
         _outstanding;
     private Connection? _lastConnection;
@@ -65,6 +64,9 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 
     public ApiInfo Api { get; } = ApiTable.Get((ApiKey)TResponse.Schema.Key);
 
+    /// <summary>The failure that caused the last retry, or null.</summary>
+    public CallFailure? LastFailure { get; private set; }
+
     /// <summary>Sends the first attempt, and starts the deadline. Call it once, on the loop.</summary>
     public void Start(ClientCore core, long timeoutMs)
     {
@@ -75,7 +77,7 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
         _deadline = new LoopTimer(core.Loop, () =>
             Complete(
                 null,
-                _lastFailure is { } last
+                LastFailure is { } last
                     ? last with
                     {
                         Message = $"{last.Message}; {_attempts} attempts in {timeoutMs} ms",
@@ -118,8 +120,15 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
             { ApiVersions: null } connection => $"{Api.Name} to {connection.Broker}: {connection.DescribeSetup(timeoutMs)}",
             { } connection when connection.ThrottledUntilUs > _core.Loop.NowUs =>
                 $"no response to {Api.Name} in {timeoutMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
+            null when FindLookupFailure() is { } lookup => $"no broker was found for {Api.Name} in {timeoutMs} ms: {lookup.Message}",
             _ => $"no response to {Api.Name} in {timeoutMs} ms",
         };
+
+    // A lookup has its own deadline, which can be later than this request's.
+    private CallFailure? FindLookupFailure() =>
+        Target is RequestTarget.Coordinator coordinator
+            ? _core.Coordinators.FindPendingFailure(coordinator)
+            : _core.Metadata.PendingFailure;
 
     private void TrySend()
     {
@@ -254,7 +263,7 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 
     private void ScheduleRetry(CallFailure failure)
     {
-        _lastFailure = failure;
+        LastFailure = failure;
         if (!_isCompleted)
         {
             _retryTimer.Set(_core.GetRetryBackoffMs(_attempts));

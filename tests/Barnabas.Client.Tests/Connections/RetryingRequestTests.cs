@@ -4,6 +4,7 @@ using Barnabas.Broker.Faults;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 
@@ -33,6 +34,19 @@ public sealed class RetryingRequestTests(BrokersFixture brokers)
         Assert.Equal(3, client.Metadata.View.Topics[topic].Partitions.Count(partition => partition.Leader >= 0));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Request_that_expires_during_a_lookup_names_its_failure(bool isForCoordinator)
+    {
+        await using var client = new ClientCore(BrokersFixture.CreateSettings(Ports.Take()) with { RequestTimeoutMs = 600_000 });
+        RequestTarget target = isForCoordinator ? new RequestTarget.Coordinator(CoordinatorKind.Group, "g") : new RequestTarget.Node(1);
+        var message = "";
+        await Polling.Until(
+            () => message.Contains("refused", StringComparison.OrdinalIgnoreCase),
+            async () => message = (await Assert.ThrowsAsync<BarnabasException>(() => Describe(client, target, 100))).Message
+        );
+        Assert.Contains("no broker was found for DescribeCluster", message);
+    }
+
     [Fact]
     public async Task Lost_connections_and_retriable_errors_are_retried()
     {
@@ -48,12 +62,12 @@ public sealed class RetryingRequestTests(BrokersFixture brokers)
         Assert.Single((await Describe(client, RequestTarget.Any)).Brokers!);
     }
 
-    private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget target) =>
+    private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget target, int timeoutMs = TimeoutMs) =>
         client.SendAsync<DescribeClusterResponse>(
             target,
             _ => new DescribeClusterRequest(),
             response => response.ErrorCode,
-            TimeoutMs,
+            timeoutMs,
             CancellationToken.None
         );
 }
