@@ -139,7 +139,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
                 ServerHistory.HasPurged(_control, Position.ToSet())
                     // The view would contain transactions that the stream never delivers. The next session reports the gap.
                     ? throw new IOException($"{Server} has purged transactions after position '{Position}'")
-                    : SnapshotView.TryOpen(_connector, _context.Columns, tables, _closing.Token),
+                    : SnapshotView.TryOpen(_connector, _context.Columns, tables, _warnings, _closing.Token),
             cancellationToken
         );
 

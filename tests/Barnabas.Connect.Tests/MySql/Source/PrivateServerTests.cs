@@ -1,5 +1,6 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql;
+using Barnabas.Connect.Capture.MySql.Snapshots;
 using Barnabas.Connect.Capture.MySql.Streaming;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -157,6 +158,69 @@ public sealed class PrivateServerTests(PrivateServers servers)
             "XA PREPARE 'w?'",
             "XA COMMIT 'w?'"
         );
+
+    [Fact]
+    public async Task View_waits_for_an_xa_transaction_that_could_be_committing_to_its_tables()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb], Table + "CREATE TABLE u (id INT PRIMARY KEY)");
+        database.Run(
+            $"CREATE USER reader IDENTIFIED BY '{MySqlServer.Password}'; "
+                + "GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO reader"
+        );
+        database.Settings = database.Settings with { Source = database.Settings.Source with { User = "reader" } };
+        await using var stream = await database.StreamAsync();
+        Assert.True(await OpensAsync("t"));
+        Prepare(database, "X'ff00'", "INSERT INTO t VALUES (1, '')");
+        try
+        {
+            stream.CatchUp();
+            Assert.False(await OpensAsync("u"));
+            Assert.Contains($"LOCK TABLES on `{database.Name}`.*", Assert.Single(stream.Warnings));
+            database.Run(
+                Assert
+                    .Single(await database.Source.CheckAsync(default), finding =>
+                        finding.Problem.Contains("LOCK TABLES") && !finding.IsError
+                    )
+                    .Sql!
+            );
+            Assert.True(await OpensAsync("u"));
+            Assert.False(await OpensAsync("t"));
+            Assert.Contains("XA RECOVER", stream.Warnings[^1]);
+        }
+        finally
+        {
+            database.Run("XA COMMIT X'ff00'");
+        }
+
+        Assert.True(await OpensAsync("t"));
+
+        async Task<bool> OpensAsync(string table)
+        {
+            await using var view = await stream.Session.OpenSnapshotAsync([database.GetName(table)], default);
+            return view is not null;
+        }
+    }
+
+    [Fact]
+    public async Task Snapshot_position_ignores_the_status_queries_of_other_sessions()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb], Table);
+        using var session = database.Server.OpenSession();
+        using var monitor = database.Server.OpenSession();
+        session.Execute(SnapshotView.StartStatement);
+        var position = MariaDbSnapshot.ReadPosition(session);
+        database.Run("INSERT INTO t VALUES (1, '')");
+        var reading = Task.Factory.StartNew(
+            () => Enumerable.Range(0, 500).Select(_ => MariaDbSnapshot.ReadPosition(session)).ToHashSet(),
+            TaskCreationOptions.LongRunning
+        );
+        while (!reading.IsCompleted)
+        {
+            monitor.Query("SHOW GLOBAL STATUS LIKE 'Uptime'");
+        }
+
+        Assert.Equal(position, Assert.Single(await reading));
+    }
 
     [Fact]
     public async Task Xa_transaction_beyond_the_limit_stops_the_capture()

@@ -59,7 +59,7 @@ internal sealed class GrantChecks
         }
     }
 
-    /// <summary>Validates the privileges with which a snapshot of MySQL locks the tables of the databases.</summary>
+    /// <summary>Validates the privileges with which a snapshot locks the tables of the databases.</summary>
     public IEnumerable<Finding> CheckLocks(IEnumerable<string> databases)
     {
         // The server checks privileges before it looks for the table, so a table that does not exist locks nothing.
@@ -67,14 +67,14 @@ internal sealed class GrantChecks
         foreach (var (index, database) in databases.Index())
         {
             var table = Catalog.Quote(new TableName(database, absent));
-            if (index == 0 && GetErrorCode($"FLUSH TABLES {table} WITH READ LOCK") == ErrorCodes.PrivilegeRequired)
+            if (index == 0 && !_session.IsMariaDb && GetErrorCode($"FLUSH TABLES {table} WITH READ LOCK") == ErrorCodes.PrivilegeRequired)
             {
                 yield return CreateFinding(true, _session.Version >= new Version(8, 0, 23) ? "FLUSH_TABLES" : "RELOAD", "*.*");
             }
 
             if (GetErrorCode($"LOCK TABLES {table} READ") == ErrorCodes.DatabaseAccessDenied)
             {
-                yield return CreateFinding(true, "LOCK TABLES", $"{SqlText.QuoteName(database)}.*");
+                yield return CreateFinding(!_session.IsMariaDb, "LOCK TABLES", $"{SqlText.QuoteName(database)}.*");
             }
         }
     }

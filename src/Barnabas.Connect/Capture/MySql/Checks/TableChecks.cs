@@ -1,6 +1,7 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.MySql.Schema;
+using Barnabas.Connect.Capture.MySql.Snapshots;
 using Barnabas.Connect.Capture.MySql.Wire;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -46,7 +47,7 @@ internal static class TableChecks
     {
         Finding[] findings =
         [
-            .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
+            .. settings.TakesSnapshots && (!session.IsMariaDb || MariaDbSnapshot.UsesXa(session)) ? grants.CheckLocks(databases) : [],
             .. tables.SelectMany(table =>
                 (
                     Catalog.Describe(session, table) switch

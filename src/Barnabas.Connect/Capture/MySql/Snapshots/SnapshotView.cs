@@ -12,8 +12,10 @@ namespace Barnabas.Connect.Capture.MySql.Snapshots;
 /// </summary>
 internal sealed class SnapshotView : ISnapshotView
 {
-    // Statements on a table queue behind a lock request that waits, so the wait must be short.
-    private const string ShortLockWait = "SET SESSION lock_wait_timeout=2";
+    public const string StartStatement = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
+
+    /// <summary>Statements on a table queue behind a lock request that waits, so the wait must be short.</summary>
+    public const string ShortLockWait = "SET SESSION lock_wait_timeout=2";
 
     private readonly ServerConnector _connector;
     private readonly MySqlSession _session;
@@ -28,6 +30,7 @@ internal sealed class SnapshotView : ISnapshotView
         MySqlSession session,
         KnownColumns columns,
         IReadOnlyList<TableName> tables,
+        WarningLog warnings,
         CancellationToken cancellationToken
     )
     {
@@ -50,9 +53,13 @@ internal sealed class SnapshotView : ISnapshotView
                 guard.Execute($"FLUSH TABLES {string.Join(", ", _tables.Select(Catalog.Quote))} WITH READ LOCK");
             }
 
-            session.Execute("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
-            if (!session.IsMariaDb)
+            if (session.IsMariaDb)
             {
+                MariaDbSnapshot.Start(session, _tables, () => connector.Open(cancellationToken), warnings);
+            }
+            else
+            {
+                session.Execute(StartStatement);
                 position = session.QueryValue("SELECT @@global.gtid_executed");
             }
 
@@ -66,11 +73,7 @@ internal sealed class SnapshotView : ISnapshotView
         session.ReadTimeout = TimeSpan.FromSeconds(ServerConnector.IdleTimeoutSeconds);
         if (session.IsMariaDb)
         {
-            var status = session
-                .Query("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")
-                .ToDictionary(row => row[0]!, row => row[1]!, StringComparer.OrdinalIgnoreCase);
-            _file = status["binlog_snapshot_file"];
-            _filePosition = long.Parse(status["binlog_snapshot_position"]);
+            (_file, _filePosition) = MariaDbSnapshot.ReadPosition(session);
             position = session.QueryValue($"SELECT BINLOG_GTID_POS({SqlText.QuoteString(_file)}, {_filePosition})");
         }
 
@@ -89,13 +92,14 @@ internal sealed class SnapshotView : ISnapshotView
         ServerConnector connector,
         KnownColumns columns,
         IReadOnlyList<TableName> tables,
+        WarningLog warnings,
         CancellationToken cancellationToken
     )
     {
         var session = connector.Open(cancellationToken);
         try
         {
-            return new SnapshotView(connector, session, columns, tables, cancellationToken);
+            return new SnapshotView(connector, session, columns, tables, warnings, cancellationToken);
         }
         catch (Exception error)
         {
