@@ -100,8 +100,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     }
 
     /// <summary>
-    /// Sends a change that is not idempotent, and reports whether an earlier attempt timed out or got no response. That attempt may have
-    /// succeeded, so the caller can then treat an error such as TOPIC_ALREADY_EXISTS as success.
+    /// Sends a change that is not idempotent, and reports whether an earlier attempt got no response. That attempt may have succeeded, so
+    /// the caller can then treat an error such as TOPIC_ALREADY_EXISTS as success.
     /// </summary>
     public async Task<(TResponse Response, bool WasRetried)> SendChangeAsync<TResponse>(
         IMessage request,
@@ -110,30 +110,25 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     )
         where TResponse : class, IMessage<TResponse>
     {
-        var withoutOutcome = 0;
+        var withoutResponse = 0;
         var reply = await client
             .SendAsync<TResponse>(
                 RequestTarget.AnyWithoutHedging,
                 _ =>
                 {
-                    Interlocked.Increment(ref withoutOutcome);
+                    Interlocked.Increment(ref withoutResponse);
                     return request;
                 },
                 response =>
                 {
-                    var code = GetRetriableError(response, error);
-                    if (code != ErrorCode.RequestTimedOut)
-                    {
-                        Interlocked.Decrement(ref withoutOutcome);
-                    }
-
-                    return code;
+                    Interlocked.Decrement(ref withoutResponse);
+                    return GetRetriableError(response, error);
                 },
                 deadline.RemainingMs,
                 deadline.CancellationToken
             )
             .ConfigureAwait(false);
-        return (reply, withoutOutcome > 0);
+        return (reply, withoutResponse > 0);
     }
 
     /// <summary>Returns the result of an optional request, or null if the broker does not support it.</summary>

@@ -27,7 +27,6 @@ public sealed class TopicAdmin
     public Task CreateAsync(NewTopic topic, CancellationToken cancel = default) => CreateAsync([topic], cancel);
 
     /// <summary>Creates topics, and waits until their leaders serve them.</summary>
-    /// <remarks>After an attempt that timed out or got no response, a topic that exists counts as created.</remarks>
     /// <exception cref="AdminException">The topics that the exception lists were not created; all others were.</exception>
     public async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default)
     {
@@ -56,7 +55,6 @@ public sealed class TopicAdmin
     public Task DeleteAsync(string topic, CancellationToken cancel = default) => DeleteAsync([topic], cancel);
 
     /// <summary>Deletes topics and their records.</summary>
-    /// <remarks>After an attempt that timed out or got no response, a topic that does not exist counts as deleted.</remarks>
     /// <exception cref="AdminException">The topics that the exception lists were not deleted; all others were.</exception>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default) =>
         await SendDeletionAsync([.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })], cancel)
@@ -115,20 +113,15 @@ public sealed class TopicAdmin
                 },
             ],
         };
-        var (reply, wasRetried) = await _calls
-            .SendChangeAsync<CreatePartitionsResponse>(request, response => AdminCalls.GetSingle(response.Results).ErrorCode, deadline)
+        await _calls
+            .SendAsync<CreatePartitionsResponse>(
+                RequestTarget.AnyWithoutHedging,
+                request,
+                topic,
+                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+                deadline
+            )
             .ConfigureAwait(false);
-        var result = AdminCalls.GetSingle(reply.Results);
-        var isRepeated =
-            wasRetried
-            && !validateOnly
-            && result.ErrorCode == ErrorCode.InvalidPartitions
-            && (await DescribeAsync(topic, cancel).ConfigureAwait(false)).Partitions.Count == count;
-        if (!isRepeated)
-        {
-            AdminFailureCollector.ThrowIf(topic, result.ErrorCode, result.ErrorMessage);
-        }
-
         if (!validateOnly)
         {
             await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);

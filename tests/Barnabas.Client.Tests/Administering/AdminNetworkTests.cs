@@ -57,31 +57,6 @@ public sealed class AdminNetworkTests
         await admin.Topics.DeleteAsync("t");
     }
 
-    [Fact]
-    public async Task Topic_change_that_takes_effect_despite_a_timeout_succeeds()
-    {
-        await using var broker = await EmbeddedBroker.StartAsync();
-        HashSet<ApiKey> pending = [ApiKey.CreateTopics, ApiKey.CreatePartitions, ApiKey.DeleteTopics];
-        using var proxy = new ProtocolProxy(broker.Port);
-        proxy.Intercept = exchange =>
-        {
-            if (exchange.Api is ApiKey.CreatePartitions && pending.Remove(exchange.Api))
-            {
-                exchange.EditResponse<CreatePartitionsResponse>(response => response.Results[0].ErrorCode = ErrorCode.RequestTimedOut);
-            }
-            else if (exchange.Api is ApiKey.CreateTopics or ApiKey.DeleteTopics && pending.Remove(exchange.Api))
-            {
-                exchange.Forward();
-                exchange.Fail(ErrorCode.RequestTimedOut);
-            }
-        };
-        await using var admin = new Admin(new AdminOptions { BootstrapServers = proxy.BootstrapServers });
-        await admin.Topics.CreateAsync(new NewTopic("t", 1));
-        await admin.Topics.SetPartitionCountAsync("t", 2);
-        await admin.Topics.DeleteAsync("t");
-        Assert.Empty(pending);
-    }
-
     /// <summary>Each response is in time for a request, but the responses together are too late for the call.</summary>
     [Fact]
     [Trait("Category", "Slow")]
