@@ -27,8 +27,13 @@ public sealed class TopicAdmin
     public Task CreateAsync(NewTopic topic, CancellationToken cancel = default) => CreateAsync([topic], cancel);
 
     /// <summary>Creates topics, and waits until their leaders serve them.</summary>
+    /// <remarks>After an attempt that got no response, a topic that exists counts as created.</remarks>
     /// <exception cref="AdminException">The topics that the exception lists were not created; all others were.</exception>
-    public async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default)
+    public Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default) =>
+        CreateAsync(topics, acceptsExistingAfterRetry: true, cancel);
+
+    /// <summary>Creates topics. A topic that exists after a retry may be another client's, with other settings.</summary>
+    internal async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, bool acceptsExistingAfterRetry, CancellationToken cancel)
     {
         var deadline = _calls.Begin(cancel);
         var request = new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(ToRequest)] };
@@ -42,7 +47,7 @@ public sealed class TopicAdmin
         var failures = new AdminFailureCollector();
         var created = (reply.Topics ?? [])
             .Where(topic =>
-                (wasRetried && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
+                (wasRetried && acceptsExistingAfterRetry && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
                 || failures.Check(topic.Name, topic.ErrorCode, topic.ErrorMessage)
             )
             .ToDictionary(topic => topic.Name, topic => Math.Max(topic.NumPartitions, 1));
@@ -55,6 +60,7 @@ public sealed class TopicAdmin
     public Task DeleteAsync(string topic, CancellationToken cancel = default) => DeleteAsync([topic], cancel);
 
     /// <summary>Deletes topics and their records.</summary>
+    /// <remarks>After an attempt that got no response, a topic that does not exist counts as deleted.</remarks>
     /// <exception cref="AdminException">The topics that the exception lists were not deleted; all others were.</exception>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default) =>
         await SendDeletionAsync([.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })], cancel)

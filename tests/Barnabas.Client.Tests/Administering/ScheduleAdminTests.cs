@@ -2,6 +2,7 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
 using Barnabas.Protocol.Schedules;
 using Barnabas.Shared;
 
@@ -72,6 +73,25 @@ public sealed class ScheduleAdminTests(BrokersFixture brokers) : IDisposable
 
         Assert.Empty(await _admin.Schedules.CreateAsync(new(empty, target)));
         Assert.Equal((target, 2), ((await _admin.Schedules.DescribeAsync(empty)).Target, await CountPartitionsAsync(empty)));
+    }
+
+    [Fact]
+    public async Task Ordinary_topic_that_appears_during_a_retry_is_converted()
+    {
+        var (port, target) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var attempts = 0;
+        using var proxy = new ProtocolProxy(port);
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.CreateTopics && !exchange.GetRequest<CreateTopicsRequest>().ValidateOnly && attempts++ == 0)
+            {
+                BrokersFixture.CreateTopic(port, _name);
+                exchange.ClosesConnection = true;
+            }
+        };
+        await using var admin = Admins.To(proxy.Port);
+        await admin.Schedules.CreateAsync(new(_name, target));
+        Assert.Equal((2, target), (attempts, (await _admin.Schedules.DescribeAsync(_name)).Target));
     }
 
     [Fact]

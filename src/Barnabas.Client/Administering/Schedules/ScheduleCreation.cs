@@ -108,7 +108,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
     {
         try
         {
-            await _topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);
+            await _topics.CreateAsync([topic], acceptsExistingAfterRetry: false, cancellationToken).ConfigureAwait(false);
             _created.Add(topic.Name);
             return true;
         }
