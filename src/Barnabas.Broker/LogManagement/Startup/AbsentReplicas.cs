@@ -24,9 +24,10 @@ internal static class AbsentReplicas
         Uuid[] online = [DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)];
         var eligible = List(nodeId, directories, image).Where(replica => replica.IsEligible(nodeId)).ToList();
         var hasOffline = eligible.RemoveAll(replica => !online.Contains(replica.State.GetDirectory(nodeId))) > 0;
+        var hasLostDisk = hasOffline || image.Brokers.Find(nodeId)?.Directories.Except(online).Any() == true;
 
         // The controller cannot identify an absent log that was not reported. A lost disk also takes its checkpoint with it.
-        return eligible.Exists(replica => replica.Log != LogState.Present && (replica.Log != LogState.NotCreated || hasOffline))
+        return eligible.Exists(replica => replica.Log != LogState.Present && (replica.Log != LogState.NotCreated || hasLostDisk))
                 ? PreviousEpochs.Unclean
             : hasOffline ? PreviousEpochs.WithoutOfflineReplicas(epoch)
             : epoch;

@@ -108,10 +108,20 @@ public sealed class RemovedDirectoryTests : IAsyncDisposable
     }
 
     /// <summary>A shutdown that precedes the creation of a log leaves neither a directory nor an entry.</summary>
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Absent_log_without_a_high_watermark_counts_as_lost_only_with_a_checkpoint_entry(bool hasEntry)
+    [Theory, InlineData(false, false), InlineData(true, false), InlineData(false, true)]
+    public async Task Absent_log_without_a_high_watermark_counts_as_lost_only_with_an_entry_or_a_lost_disk(bool hasEntry, bool losesDisk)
     {
         await StartClusterAsync();
+        if (losesDisk)
+        {
+            await _follower.Stop();
+            AwaitPartitions("leader 3, ELR 2", "leader 3, ELR 2");
+            _follower.SetDirectories("data", "second", "third");
+            await _follower.Start();
+            Polling.Until(() => Partitions.All(partition => partition.Isr.Length == 2));
+            _follower.SetDirectories("data", "second");
+        }
+
         await StopReplicasAsync();
         var path = Directory.GetDirectories(_follower.At(""), "t-1", SearchOption.AllDirectories).Single();
         Directory.Delete(path, recursive: true);
@@ -121,7 +131,7 @@ public sealed class RemovedDirectoryTests : IAsyncDisposable
         }
 
         await _follower.Start();
-        var state = hasEntry ? "leader -1, ELR 3" : "leader 2, ELR 3";
+        var state = hasEntry || losesDisk ? "leader -1, ELR 3" : "leader 2, ELR 3";
         AwaitPartitions(state, state);
     }
 
