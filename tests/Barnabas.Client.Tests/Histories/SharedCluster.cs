@@ -1,6 +1,4 @@
-using Barnabas.Base;
 using Barnabas.Broker;
-using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Histories.Model;
 using Barnabas.Shared;
@@ -64,12 +62,6 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
             )
         );
 
-    public Task CreateTopicsAsync(params NewTopic[] topics) =>
-        AwaitChangeAsync(Admin.Topics.CreateAsync(topics), ErrorCode.TopicAlreadyExists);
-
-    public Task DeleteTopicsAsync(params string[] topics) =>
-        AwaitChangeAsync(Admin.Topics.DeleteAsync(topics), ErrorCode.UnknownTopicOrPartition);
-
     /// <summary>Moves a partition's leadership, if that is currently possible.</summary>
     public async Task MoveLeaderAsync(TopicPartition partition)
     {
@@ -130,17 +122,5 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
         await Producer.DisposeAsync();
         await Admin.DisposeAsync();
         await cluster.DisposeAsync();
-    }
-
-    private static async Task AwaitChangeAsync(Task change, ErrorCode ifRepeated)
-    {
-        try
-        {
-            await change;
-        }
-        catch (AdminException error) when (error.Failures.All(failure => failure.Error == ifRepeated))
-        {
-            // If a busy host delays a heartbeat, the broker reconnects to the controller and forwards the request again.
-        }
     }
 }
