@@ -133,9 +133,7 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
 
         try
         {
-            // A broker that still runs may have replaced the object with a larger one.
-            var bytes = new byte[key.EndsWith(Suffix, StringComparison.Ordinal) && length <= MaxBytes ? 2 * length : 0];
-            using var gzip = new GZipStream(new MemoryStream(bytes, 0, store.Read(key, 0, bytes)), CompressionMode.Decompress);
+            using var gzip = new GZipStream(Download(key, length), CompressionMode.Decompress);
             return JsonSerializer.Deserialize(gzip, type) ?? throw new JsonException();
         }
         catch (Exception e) when (e is JsonException or InvalidDataException)
@@ -146,6 +144,22 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
                     $"{key} in {store.Location} is corrupt, or from a later release; move it elsewhere to restore without it"
                 );
         }
+    }
+
+    // A broker that still runs may replace the object with a larger one, so only a read that leaves space in its buffer is complete.
+    private MemoryStream Download(string key, long length)
+    {
+        while (key.EndsWith(Suffix, StringComparison.Ordinal) && length <= MaxBytes)
+        {
+            var bytes = new byte[(2 * length) + 1];
+            length = store.Read(key, 0, bytes);
+            if (length < bytes.Length)
+            {
+                return new(bytes, 0, (int)length);
+            }
+        }
+
+        throw new InvalidDataException();
     }
 }
 

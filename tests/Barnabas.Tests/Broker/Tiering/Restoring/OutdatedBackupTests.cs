@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Barnabas.App.Commands.Tiering.Restoring;
 using Barnabas.Base;
 using Barnabas.Cluster.Tiering.Objects;
@@ -23,6 +24,23 @@ public sealed class OutdatedBackupTests : RestoredNodes
         File.Delete(FindBackup().Replace("/1.v1", "/7.v1"));
         await RestoreAsync();
         Assert.Equal("abcdef", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Backup_that_grows_after_its_length_was_read_is_complete()
+    {
+        await StartWithHistoryAsync();
+        await LoseDisksAsync();
+        var backups = OpenBackups();
+        var value = RandomNumberGenerator.GetBytes(10_000);
+        backups.Write([]);
+        Store.Stall("Read");
+        var reading = Task.Run(backups.ReadSchemas);
+        Polling.Until(() => Store.Stalled == 1);
+        backups.Write([new([1], value)]);
+        Store.Heal();
+
+        Assert.Equal(value, Assert.Single((await reading)!).Value);
     }
 
     [Fact]
