@@ -23,7 +23,9 @@ internal sealed class ControllerRouter
     private readonly QuorumDriver _quorum;
     private readonly ControllerChannel _local;
     private readonly PeerConnectionPool _connections;
-    private PeerConnection? _connection;
+
+    // A heartbeat that times out closes its connection. Forwarded requests have their own, or a slow controller would execute them twice.
+    private (PeerConnection Own, PeerConnection Forwarding)? _remote;
     private bool _isClosed;
 
     public ControllerRouter(QuorumDriver quorum, QuorumPeers peers, ControllerChannel local, int nodeId)
@@ -41,11 +43,11 @@ internal sealed class ControllerRouter
         where TResponse : class, IMessage<TResponse> =>
         Attempt(new PendingRequest<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done, caller));
 
-    /// <summary>Closes the connection and fails all pending requests.</summary>
+    /// <summary>Closes the connections and fails all pending requests.</summary>
     public void Close()
     {
         _isClosed = true;
-        _connection?.Close();
+        Disconnect();
     }
 
     private void Attempt<TResponse>(PendingRequest<TResponse> pending)
@@ -58,6 +60,7 @@ internal sealed class ControllerRouter
         }
         else if (_quorum.Node.Raft.IsLeader)
         {
+            Disconnect();
             _local.Decide<TResponse>(
                 pending.Request,
                 pending.Version,
@@ -69,11 +72,11 @@ internal sealed class ControllerRouter
         else if (_quorum.Leader is { } leader)
         {
             // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
-            ConnectTo(leader)
-                .Send(
-                    CreateCall(pending),
-                    Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs)
-                );
+            var (own, forwarding) = ConnectTo(leader);
+            (pending.Caller is null ? own : forwarding).Send(
+                CreateCall(pending),
+                Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs)
+            );
         }
         else
         {
@@ -84,15 +87,21 @@ internal sealed class ControllerRouter
     private void RetryLater<TResponse>(PendingRequest<TResponse> pending)
         where TResponse : class, IMessage<TResponse> => new LoopTimer(_quorum.Loop, () => Attempt(pending)).Set(RetryMs);
 
-    private PeerConnection ConnectTo(HostAndPort leader)
+    private (PeerConnection Own, PeerConnection Forwarding) ConnectTo(HostAndPort leader)
     {
-        if (_connection?.Peer != leader)
+        if (_remote?.Own.Peer != leader)
         {
-            _connection?.Close();
-            _connection = new PeerConnection(_connections, leader);
+            Disconnect();
         }
 
-        return _connection;
+        return _remote ??= (new(_connections, leader), new(_connections, leader));
+    }
+
+    private void Disconnect()
+    {
+        _remote?.Own.Close();
+        _remote?.Forwarding.Close();
+        _remote = null;
     }
 
     private PeerCall CreateCall<TResponse>(PendingRequest<TResponse> pending)
