@@ -42,6 +42,9 @@ public enum Operation
     /// <summary>A consumer-protocol member received a successful heartbeat response, concurrently with its other operations.</summary>
     Heartbeat,
 
+    /// <summary>A consumer-protocol member sent a heartbeat, whatever its outcome.</summary>
+    HeartbeatSent,
+
     /// <summary>A consumer committed offsets.</summary>
     CommitOffsets,
 

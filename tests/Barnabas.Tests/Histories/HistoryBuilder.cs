@@ -168,6 +168,15 @@ internal sealed class HistoryBuilder
             }
         );
 
+    public HistoryBuilder HeartbeatSent(string client) => Add(new Entry { Op = Operation.HeartbeatSent, Who = client });
+
+    /// <summary>Makes the last entry end later, without delaying the next one.</summary>
+    public HistoryBuilder Prolong(long units)
+    {
+        _entries[^1] = _entries[^1] with { To = _entries[^1].To + units };
+        return this;
+    }
+
     public HistoryBuilder Seek(string client, string partition, long offset) =>
         Add(
             new Entry

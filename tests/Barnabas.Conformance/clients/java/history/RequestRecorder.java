@@ -15,8 +15,9 @@ import org.apache.logging.log4j.core.config.LoggerConfig;
 import org.apache.logging.log4j.core.filter.AbstractFilter;
 
 /**
- * Writes the successful ConsumerGroupHeartbeat exchanges, and the OffsetCommit requests without an epoch, to the history. The consumer's
- * API does not show those epochs, so they are taken from its debug log. A member's client ID must be its name in the history. Any thread.
+ * Writes the ConsumerGroupHeartbeat requests, their successful responses, and the OffsetCommit requests without an epoch to the history.
+ * The consumer's API does not show them, so they are taken from its debug log.
+ * A member's client ID must be its name in the history. Any thread.
  */
 final class RequestRecorder extends AbstractAppender {
     private static final String LOGGER = "org.apache.kafka.clients.NetworkClient";
@@ -59,7 +60,10 @@ final class RequestRecorder extends AbstractAppender {
         if (!exchange.find())
             return;
         if (exchange.group("kind").equals("Request")) {
-            pending.putIfAbsent(exchange.group("id"), addPartitions(new Line("heartbeat", exchange.group("who")), "reported", text));
+            if (pending.containsKey(exchange.group("id")))
+                return;
+            journal.write(new Line("heartbeatSent", exchange.group("who")).end("ok"));
+            pending.put(exchange.group("id"), addPartitions(new Line("heartbeat", exchange.group("who")), "reported", text));
             return;
         }
         Line line = pending.remove(exchange.group("id"));
