@@ -20,7 +20,7 @@ public sealed class RollingUpgradeTests
         ["min.insync.replicas"] = "2",
     };
 
-    [ProgramFact]
+    [ProgramFact(Need.LongRun)]
     public void Doctor_finds_no_problem_in_a_healthy_node_of_the_last_release()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas, program: ReleasedProgram.Path);
@@ -29,7 +29,7 @@ public sealed class RollingUpgradeTests
     }
 
     /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another executable.</summary>
-    [ProgramFact]
+    [ProgramFact(Need.LongRun)]
     public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
     {
         var released = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? ReleasedProgram.Path;
