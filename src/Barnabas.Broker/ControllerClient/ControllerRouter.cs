@@ -41,13 +41,42 @@ internal sealed class ControllerRouter
     /// <summary>See <see cref="ControllerChannel.Send"/>.</summary>
     public void Send<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage<TResponse> =>
-        Attempt(new PendingRequest<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done, caller));
+        Attempt(
+            new PendingRequest<TResponse>(
+                request,
+                version,
+                _quorum.Loop.DueIn(timeoutMs),
+                caller is null ? done : WithTimeout(done, timeoutMs),
+                caller
+            )
+        );
 
     /// <summary>Closes the connections and fails all pending requests.</summary>
     public void Close()
     {
         _isClosed = true;
         Disconnect();
+    }
+
+    // A client's timeout must not close the connection, because the requests of other clients would then be repeated.
+    private Action<ErrorCode, TResponse?> WithTimeout<TResponse>(Action<ErrorCode, TResponse?> done, long timeoutMs)
+        where TResponse : class
+    {
+        var hasTimedOut = false;
+        var timer = new LoopTimer(_quorum.Loop, () =>
+        {
+            hasTimedOut = true;
+            done(ErrorCode.RequestTimedOut, null);
+        });
+        timer.Set(timeoutMs);
+        return (error, response) =>
+        {
+            timer.Cancel();
+            if (!hasTimedOut)
+            {
+                done(error, response);
+            }
+        };
     }
 
     private void Attempt<TResponse>(PendingRequest<TResponse> pending)
@@ -71,12 +100,21 @@ internal sealed class ControllerRouter
         }
         else if (_quorum.Leader is { } leader)
         {
-            // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
             var (own, forwarding) = ConnectTo(leader);
-            (pending.Caller is null ? own : forwarding).Send(
-                CreateCall(pending),
-                Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs)
-            );
+            if (pending.Caller is not null)
+            {
+                forwarding.Send(CreateCall(pending), RequestTimeoutMs);
+                return;
+            }
+
+            // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
+            var isHeartbeat = pending.Request is BrokerHeartbeatRequest;
+            own.Send(CreateCall(pending), Math.Min(remainingMs, isHeartbeat ? HeartbeatTimeoutMs : RequestTimeoutMs));
+            if (isHeartbeat && forwarding.IsOpen)
+            {
+                // A firewall may silently drop an idle connection.
+                forwarding.Ping(RequestTimeoutMs);
+            }
         }
         else
         {

@@ -1,76 +1,110 @@
-using System.Net;
 using Barnabas.Base;
 using Barnabas.Broker;
+using Barnabas.Broker.Faults;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Tests when a broker repeats a request that it has forwarded to the controller.</summary>
+/// <summary>Tests the connection on which a broker forwards the requests of its clients to the controller.</summary>
 [Trait("Category", "Slow")]
-public sealed class ForwardingTests
+public sealed class ForwardingTests : IAsyncDisposable
 {
-    // This is below the timeout of one attempt, after which the broker repeats any request.
-    private const int TimeoutMs = 29_000;
+    private readonly List<(TestNode Node, FaultyDisk Disk, RequestFaults Faults)> _nodes = [];
+
+    public async ValueTask DisposeAsync()
+    {
+        _nodes.ForEach(each => each.Faults.Clear());
+        foreach (var (node, _, _) in Enumerable.Reverse(_nodes))
+        {
+            await node.DisposeAsync();
+        }
+    }
 
     [Fact]
-    public async Task Request_is_executed_once_although_heartbeats_time_out()
+    public async Task Request_is_executed_once_although_heartbeats_and_another_request_time_out()
     {
-        var address = $"127.0.0.1:{Ports.Take()}";
-        await using var controller = TestNode.With(["data"], "process.roles=controller", "node.id=11", $"listeners=CONTROLLER://{address}");
-        await using var broker = TestNode.With(
-            ["data"],
-            "process.roles=broker",
-            "listeners=PLAINTEXT://127.0.0.1:0",
-            "broker.heartbeat.interval.ms=100",
-            $"controller.quorum.bootstrap.servers={address}"
-        );
-        controller.OpensController = broker.OpensController = true;
-        var disk = new FaultyDisk(controller.Disk);
-        controller.Disk = disk;
-        await controller.Start();
-        await broker.Start();
+        await StartAsync(voters: 1, nodes: 2);
+        var (disk, broker) = (_nodes[0].Disk, _nodes[1].Node);
         broker.CreateTopic("orders");
-        disk.Before = (call, _) =>
+        TaskCompletionSource stalled = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            resumed = new();
+        disk.Before = (call, path) =>
         {
-            if (call == "sync")
+            if (call == "sync" && path.Contains("__cluster_metadata") && stalled.TrySetResult())
             {
-                disk.Before = null;
-                Thread.Sleep(4_000);
+                resumed.Task.Wait(Polling.Limit);
             }
         };
 
-        using var client = broker.Connect();
-        Assert.Equal(ErrorCode.None, Delete(client));
-        Assert.Null(disk.Before);
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Delete(client));
+        var deletion = DeleteAsync(broker, "orders");
+        await stalled.Task.WaitAsync(Polling.Limit);
+        var other = await DeleteAsync(broker, "other", timeoutMs: 4_000);
+        resumed.SetResult();
+
+        Assert.Equal(ErrorCode.RequestTimedOut, other);
+        Assert.Equal(ErrorCode.None, await deletion);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, await DeleteAsync(broker, "orders"));
     }
 
     [Fact]
-    public async Task Requests_move_from_an_isolated_controller_to_its_successor()
+    public async Task Connection_does_not_become_idle()
     {
-        await using var cluster = await EmbeddedCluster.StartAsync();
-        TestClient Connect(int node) => new(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(node)));
-        using var observer = Connect(1);
-        var leader = observer.Quorum().LeaderId;
-        using var first = Connect(1 + (leader % 3));
-        using var second = Connect(1 + ((leader + 1) % 3));
-        TestClient[] clients = [first, second];
-        Assert.All(clients, client => Assert.Equal(ErrorCode.UnknownTopicOrPartition, Delete(client)));
+        await StartAsync(voters: 1, nodes: 2);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, await DeleteAsync(_nodes[1].Node, "orders"));
 
-        cluster.Isolate(leader);
-        var errors = await Task.WhenAll(clients.Select(client => Task.Run(() => Delete(client))));
-        cluster.Heal();
-
-        Assert.All(errors, error => Assert.Equal(ErrorCode.UnknownTopicOrPartition, error));
+        _nodes[0].Faults.Add(ApiKey.ApiVersions, new() { Delay = TimeSpan.FromMilliseconds(1) }, times: 20);
+        Polling.Until(() => _nodes[0].Faults.Pending == 0);
     }
 
-    private static ErrorCode Delete(TestClient client) =>
-        client
-            .Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["orders"] }, 5)
-            .Responses[0]
-            .ErrorCode;
+    [Fact]
+    public async Task Requests_move_from_a_hung_controller_to_its_successor()
+    {
+        await StartAsync(voters: 3, nodes: 3);
+        using var client = _nodes[0].Node.Connect();
+        var leader = _nodes[client.Quorum().LeaderId - 1];
+        foreach (var api in (ApiKey[])[ApiKey.Envelope, ApiKey.Fetch, ApiKey.BrokerHeartbeat])
+        {
+            leader.Faults.Add(api, new() { Delay = TimeSpan.FromMinutes(1) }, times: 1000);
+        }
+
+        var errors = await Task.WhenAll(_nodes.Where(each => each != leader).Select(each => DeleteAsync(each.Node, "orders")));
+
+        Assert.Equal([ErrorCode.UnknownTopicOrPartition, ErrorCode.UnknownTopicOrPartition], errors);
+    }
+
+    // The default is below the timeout of one attempt, after which the broker repeats any request.
+    private static Task<ErrorCode> DeleteAsync(TestNode broker, string topic, int timeoutMs = 29_000) =>
+        Task.Run(() =>
+        {
+            using var client = broker.Connect();
+            var request = new DeleteTopicsRequest { TimeoutMs = timeoutMs, TopicNames = [topic] };
+            return client.Call<DeleteTopicsResponse>(request, 5).Responses[0].ErrorCode;
+        });
+
+    private Task StartAsync(int voters, int nodes)
+    {
+        var addresses = Enumerable.Range(1, voters).ToDictionary(id => id, _ => $"127.0.0.1:{Ports.Take()}");
+        for (var id = 1; id <= nodes; id++)
+        {
+            var node = TestNode.With(
+                ["data"],
+                $"node.id={id}",
+                id > voters ? "process.roles=broker" : "process.roles=broker,controller",
+                "listeners=PLAINTEXT://127.0.0.1:0" + (id > voters ? "" : $",CONTROLLER://{addresses[id]}"),
+                "broker.heartbeat.interval.ms=100",
+                $"controller.quorum.voters={string.Join(',', addresses.Select(voter => $"{voter.Key}@{voter.Value}"))}"
+            );
+            var (disk, faults) = (new FaultyDisk(node.Disk), new RequestFaults());
+            node.Disk = disk;
+            node.ClusterId = "gXOIZrvVRU69UXQx0fXzYQ";
+            node.OpensController = true;
+            node.WrapControllerHandler = handler => new FaultInjectingHandler(handler, faults);
+            _nodes.Add((node, disk, faults));
+        }
+
+        return Task.WhenAll(_nodes.Select(each => each.Node.Start()));
+    }
 }
