@@ -108,7 +108,9 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
     {
         try
         {
-            await _topics.CreateAsync([topic], acceptsExistingAfterRetry: false, cancellationToken).ConfigureAwait(false);
+            await _topics
+                .CreateAsync([topic], acceptsExistingAfterRetry: topic.Name != schedule.Name, cancellationToken)
+                .ConfigureAwait(false);
             _created.Add(topic.Name);
             return true;
         }
