@@ -154,13 +154,13 @@ public static class TwoOwners
 
     /// <summary>
     /// Whether the member got a prompt response to a heartbeat, and then sent none before its session ended, so that the coordinator had to
-    /// remove it. A late, failed or missing response does not count, because the coordinator may have caused it.
+    /// remove it. A late, failed or missing response, or one with a long interval, is the coordinator's fault and does not count.
     /// </summary>
     private static bool HasLetSessionExpire(Entry client, IReadOnlyList<Entry> lines, Ownership later)
     {
         var sent = lines.Where(line => line.Op == Operation.HeartbeatSent).ToList();
         var last = lines.LastOrDefault(line => line.Op == Operation.Heartbeat && line.From < later.From);
-        if (sent is [] || last is null || last.To - last.From > client.PauseUs)
+        if (sent is [] || last is null || last.To - last.From + (1000L * last.IntervalMs) > client.PauseUs)
         {
             return false;
         }

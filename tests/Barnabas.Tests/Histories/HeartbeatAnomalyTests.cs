@@ -45,16 +45,18 @@ public sealed class HeartbeatAnomalyTests
     [InlineData(1, 0, 90, "TwoOwners")] // The session had not ended.
     [InlineData(2, 0, 110, "TwoOwners")] // The coordinator ignored a heartbeat.
     [InlineData(1, 60, 110, "TwoOwners")] // The coordinator responded late.
+    [InlineData(1, 0, 110, "TwoOwners", 60)] // The coordinator asked for too long an interval.
     [InlineData(0, 0, 110, "TwoOwners")] // The history does not show what the member sent.
     public void Polling_member_may_be_removed_only_after_a_session_without_heartbeats(
         int sent,
         int responseMs,
         int waitMs,
-        string anomalies
+        string anomalies,
+        int intervalMs = 10
     )
     {
         var history = AssignToFirst().Callback(Operation.Assigned, "m", P);
-        history = (sent > 0 ? history.HeartbeatSent("m") : history).Heartbeat("m", P, 2, null).Prolong(responseMs * 1000);
+        history = (sent > 0 ? history.HeartbeatSent("m") : history).Heartbeat("m", P, 2, null, intervalMs).Prolong(responseMs * 1000);
         history = sent > 1 ? history.HeartbeatSent("m") : history;
         for (var i = 0; i < waitMs; i++)
         {

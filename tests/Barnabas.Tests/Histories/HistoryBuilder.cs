@@ -156,7 +156,7 @@ internal sealed class HistoryBuilder
         );
 
     /// <summary>Adds a heartbeat and its response. The lists are separated by spaces, and null if the message omits them.</summary>
-    public HistoryBuilder Heartbeat(string client, string? reported, int epoch, string? assignment) =>
+    public HistoryBuilder Heartbeat(string client, string? reported, int epoch, string? assignment, int intervalMs = 0) =>
         Add(
             new Entry
             {
@@ -164,6 +164,7 @@ internal sealed class HistoryBuilder
                 Who = client,
                 Reported = reported?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
                 Epoch = epoch,
+                IntervalMs = intervalMs,
                 Assignment = assignment?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
             }
         );
