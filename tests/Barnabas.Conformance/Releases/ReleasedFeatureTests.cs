@@ -57,7 +57,7 @@ public sealed class ReleasedFeatureTests
     }
 
     // An archive cannot include the database, whose log a capture needs in order to continue.
-    [ProgramTheory, InlineData(TestDatabase.MariaDb), InlineData(TestDatabase.PostgreSql)]
+    [ProgramTheory(Need.LongRun), InlineData(TestDatabase.MariaDb), InlineData(TestDatabase.PostgreSql)]
     public async Task Capture_of_the_last_release_continues_without_a_snapshot(string kind)
     {
         using var database = new TestDatabase(kind);

@@ -254,6 +254,17 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    public void Failed_installation_stops_the_simulator()
+    {
+        WriteScript("bin/dotnet", """[ "$1" != test ] || { : >"$CALLS"; exec sleep 600; }""");
+        WriteScript("checkout/tests/install-clients", """until [ -e "$CALLS" ]; do sleep 0.1; done; exit 1""");
+        Assert.EndsWith(
+            "failed: installing the third-party clients\n0 passed, 1 failed, 0 skipped\n",
+            Run("checkout/test", "--quick", "--install-clients")
+        );
+    }
+
+    [PeerFact(Need.Linux)]
     public void Second_run_cannot_replace_the_results_of_a_running_one()
     {
         WriteScript("bin/dotnet", """case "$1 $2" in test*Client*) ./test --quick --only tests >"$CALLS" 2>&1 ;; esac""");
