@@ -168,7 +168,10 @@ internal sealed class ControllerRouter
                 response?.ErrorCode ?? ErrorCode.NetworkException,
                 response?.ResponseData is { } data ? FrameCodec.DecodeResponse<TResponse>(data, pending.Version, out var _) : null
             )
-        );
+        )
+        {
+            SendByUs = pending.DueUs,
+        };
     }
 
     private void OnResult<TResponse>(PendingRequest<TResponse> pending, ErrorCode error, TResponse? response)

@@ -14,6 +14,9 @@ internal abstract class PeerCall(IMessage request)
     /// <summary>The highest version to use. By default, the highest that both sides support.</summary>
     public short MaxVersion { get; init; } = short.MaxValue;
 
+    /// <summary>The loop's time, in microseconds, after which a waiting call fails instead of being sent.</summary>
+    public long SendByUs { get; init; } = long.MaxValue;
+
     /// <summary>The lowest version that can represent the request.</summary>
     public short MinVersion { get; init; }
 

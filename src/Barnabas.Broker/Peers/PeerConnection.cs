@@ -331,6 +331,12 @@ internal sealed class PeerConnection : ITransportEvents
 
     private void NegotiateAndWrite(PeerCall call)
     {
+        if (_shared.Loop.NowUs >= call.SendByUs)
+        {
+            FailSoon(call, PeerFailure.TimedOut);
+            return;
+        }
+
         var api = ApiTable.Get(call.Key);
         var (lowest, highest) = _versions.GetValueOrDefault(call.Key, (short.MaxValue, (short)-1));
         call.Version = Math.Min(Math.Min(api.LatestStable, highest), call.MaxVersion);

@@ -50,6 +50,17 @@ public sealed class ForwardingTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Request_that_expires_while_the_broker_connects_is_not_sent()
+    {
+        await StartAsync(voters: 1, nodes: 2);
+        _nodes[0].Node.CreateTopic("orders");
+        _nodes[0].Faults.Add(ApiKey.ApiVersions, new() { Delay = TimeSpan.FromMilliseconds(500) }, times: 5);
+
+        Assert.Equal(ErrorCode.RequestTimedOut, await DeleteAsync(_nodes[1].Node, "orders", timeoutMs: 100));
+        Assert.Equal(ErrorCode.None, await DeleteAsync(_nodes[1].Node, "orders"));
+    }
+
+    [Fact]
     public async Task Connection_does_not_become_idle()
     {
         await StartAsync(voters: 1, nodes: 2);
