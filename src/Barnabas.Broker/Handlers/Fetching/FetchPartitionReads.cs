@@ -188,7 +188,8 @@ internal sealed class FetchPartitionReads
                 return true;
             }
 
-            bytes += Math.Min(view.GetAvailableBytes(partition.WaitOffset, _context.Limit), partition.MaxBytes);
+            // The first batch is returned even if the partition's limit is zero.
+            bytes += Math.Min(view.GetAvailableBytes(partition.WaitOffset, _context.Limit), Math.Max(1, partition.MaxBytes));
             if (bytes >= _minBytes && bytes > 0)
             {
                 return true;

@@ -33,6 +33,18 @@ public sealed class FetchWaitTests
         }
     }
 
+    [Fact]
+    public async Task Fetch_with_a_partition_limit_of_zero_does_not_wait_if_a_batch_is_available()
+    {
+        await using var server = new PartitionServer(IoLoopGroup.DefaultKind);
+        using var client = server.Connect();
+        client.Call<ProduceResponse>(Produce(1, (0, Batch("v"))), 9);
+        var request = Fetch(LongerThanTheTest, (0, 0));
+        request.Topics[0].Partitions[0].PartitionMaxBytes = 0;
+
+        Assert.Single(Values(client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0].Records!));
+    }
+
     [Theory, InlineData(true, true, 0), InlineData(true, false, 1), InlineData(false, true, 1)]
     public async Task ApiVersions_ends_the_wait_of_a_follower_but_not_of_a_consumer(bool isFollower, bool sendsApiVersions, int records)
     {
