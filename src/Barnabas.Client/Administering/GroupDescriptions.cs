@@ -45,9 +45,10 @@ internal static class GroupDescriptions
         var results = await classicTask.ConfigureAwait(false);
         Merge(results, consumers.Where(each => each.Value.Failure is null or { IsRetriable: true }));
         string[] missing = [.. results.Where(each => each.Value.Error == ErrorCode.GroupIdNotFound).Select(each => each.Key)];
-        var others = await Task.WhenAll(DescribeSharesAsync(calls, missing, deadline), DescribeStreamsAsync(calls, missing, deadline))
-            .ConfigureAwait(false);
-        Merge(results, others.SelectMany(found => found).Where(each => !IsOtherType(each.Value.Error)));
+        var shares = await DescribeSharesAsync(calls, missing, deadline).ConfigureAwait(false);
+        var remaining = Array.FindAll(missing, group => shares[group].Failure is not null);
+        var streams = await DescribeStreamsAsync(calls, remaining, deadline).ConfigureAwait(false);
+        Merge(results, shares.Concat(streams).Where(each => !IsOtherType(each.Value.Error)));
         return results;
     }
 

@@ -110,9 +110,11 @@ internal sealed class ClusterSnapshot
         {
             var live = GetLiveBrokers(cluster);
             var logDirs = admin.Replicas.ListLogDirsAsync(live, null, cancellationToken);
-            while (live.SetEquals(GetLiveBrokers(cluster)))
+
+            // The interval grows, because the cluster may only be busy.
+            for (var interval = BrokerCheckInterval; live.SetEquals(GetLiveBrokers(cluster)); interval += BrokerCheckInterval)
             {
-                if (await Task.WhenAny(logDirs, Task.Delay(BrokerCheckInterval, cancellationToken)).ConfigureAwait(false) == logDirs)
+                if (await Task.WhenAny(logDirs, Task.Delay(interval, cancellationToken)).ConfigureAwait(false) == logDirs)
                 {
                     return (cluster, await logDirs.ConfigureAwait(false));
                 }

@@ -142,6 +142,7 @@ public sealed class RequestCountTests : IAsyncDisposable
         await OperatedCluster.UntilAsync(async () => (await _cluster.RunAsync("tier status big")).Code == 0);
 
         await RunAsync("doctor");
+        Assert.DoesNotContain(ApiKey.StreamsGroupDescribe, _proxies.SelectMany(proxy => proxy.Requests));
         await RunAsync("tier status");
         Assert.True(_excessive.Count == 0, string.Join('\n', _excessive));
     }
