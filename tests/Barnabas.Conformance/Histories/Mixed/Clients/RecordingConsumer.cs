@@ -88,9 +88,13 @@ internal sealed class RecordingConsumer : IDisposable
     public void Dispose()
     {
         _log.Add(new Entry { Op = Operation.Closing, Who = _who });
-        using (_consumer)
+        try
         {
             _consumer.Close();
+        }
+        finally
+        {
+            RdkafkaHandle.Free(_consumer, _who, _log.Monitor);
         }
     }
 

@@ -139,7 +139,7 @@ internal sealed class RecordingProducer : IDisposable
     {
         if (_call.IsCompleted)
         {
-            _producer.Dispose();
+            RdkafkaHandle.Free(_producer, _who, _log.Monitor);
         }
         else
         {
