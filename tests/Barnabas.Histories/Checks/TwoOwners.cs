@@ -100,11 +100,7 @@ public static class TwoOwners
 
         // In the cooperative protocol a member computes the assignment, so a member that missed a generation may be asked to revoke late.
         var client = history.Clients[earlier.Member];
-        return
-            earlier.EndedBy == Operation.Revoked
-            && client.Protocol != "cooperative"
-            && IsLive(client, lines, earlier, later)
-            && !HasLetSessionExpire(client, lines, later)
+        return earlier.EndedBy == Operation.Revoked && client.Protocol != "cooperative" && IsLive(client, lines, earlier, later)
             ? $"was asked to revoke it only at {earlier.To}"
             : null;
     }
@@ -150,23 +146,6 @@ public static class TwoOwners
         }
 
         return true;
-    }
-
-    /// <summary>
-    /// Whether the member got a prompt response to a heartbeat, and then sent none before its session ended, so that the coordinator had to
-    /// remove it. A late, failed or missing response, or one with a long interval, is the coordinator's fault and does not count.
-    /// </summary>
-    private static bool HasLetSessionExpire(Entry client, IReadOnlyList<Entry> lines, Ownership later)
-    {
-        var sent = lines.Where(line => line.Op == Operation.HeartbeatSent).ToList();
-        var last = lines.LastOrDefault(line => line.Op == Operation.Heartbeat && line.From < later.From);
-        if (sent is [] || last is null || last.To - last.From + (1000L * last.IntervalMs) > client.PauseUs)
-        {
-            return false;
-        }
-
-        var expiry = last.From + (1000L * client.SessionMs);
-        return expiry <= later.From && !sent.Exists(line => line.From > last.From && line.From < expiry);
     }
 
     private static bool IsRemoved(string error) =>

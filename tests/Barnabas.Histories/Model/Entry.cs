@@ -78,9 +78,6 @@ public sealed record Entry
     /// <summary>The generation or member epoch after a poll, or in a heartbeat response.</summary>
     public int Epoch { get; init; } = NoEpoch;
 
-    /// <summary>The heartbeat interval in a heartbeat response, in milliseconds.</summary>
-    public int IntervalMs { get; init; }
-
     /// <summary>A member's session timeout, in milliseconds.</summary>
     public int SessionMs { get; init; }
 

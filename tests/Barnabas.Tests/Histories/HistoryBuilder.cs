@@ -156,7 +156,7 @@ internal sealed class HistoryBuilder
         );
 
     /// <summary>Adds a heartbeat and its response. The lists are separated by spaces, and null if the message omits them.</summary>
-    public HistoryBuilder Heartbeat(string client, string? reported, int epoch, string? assignment, int intervalMs = 0) =>
+    public HistoryBuilder Heartbeat(string client, string? reported, int epoch, string? assignment) =>
         Add(
             new Entry
             {
@@ -164,19 +164,9 @@ internal sealed class HistoryBuilder
                 Who = client,
                 Reported = reported?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
                 Epoch = epoch,
-                IntervalMs = intervalMs,
                 Assignment = assignment?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
             }
         );
-
-    public HistoryBuilder HeartbeatSent(string client) => Add(new Entry { Op = Operation.HeartbeatSent, Who = client });
-
-    /// <summary>Makes the last entry end later, without delaying the next one.</summary>
-    public HistoryBuilder Prolong(long units)
-    {
-        _entries[^1] = _entries[^1] with { To = _entries[^1].To + units };
-        return this;
-    }
 
     public HistoryBuilder Seek(string client, string partition, long offset) =>
         Add(

@@ -94,7 +94,7 @@ internal sealed class RecordingConsumer : IDisposable
         }
         finally
         {
-            RdkafkaHandle.Free(_consumer, _who, _log.Monitor);
+            RdkafkaHandle.Free(_consumer, _who);
         }
     }
 

@@ -139,7 +139,7 @@ internal sealed class RecordingProducer : IDisposable
     {
         if (_call.IsCompleted)
         {
-            RdkafkaHandle.Free(_producer, _who, _log.Monitor);
+            RdkafkaHandle.Free(_producer, _who);
         }
         else
         {

@@ -16,15 +16,14 @@ import org.apache.logging.log4j.core.filter.AbstractFilter;
 
 /**
  * Writes the ConsumerGroupHeartbeat requests, their successful responses, and the OffsetCommit requests without an epoch to the history.
- * The consumer's API does not show them, so they are taken from its debug log. A member's client ID must be its name in the history.
- * Any thread.
+ * The consumer's API does not show them, so they are taken from its debug log.
+ * A member's client ID must be its name in the history. Any thread.
  */
 final class RequestRecorder extends AbstractAppender {
     private static final String LOGGER = "org.apache.kafka.clients.NetworkClient";
     private static final Pattern EXCHANGE = Pattern.compile(
         "apiKey=CONSUMER_GROUP_HEARTBEAT,.*?(?<id>clientId=(?<who>[^,]+), correlationId=\\d+)"
-            + ".*?ConsumerGroupHeartbeat(?<kind>Request|Response)Data\\(.*?memberEpoch=(?<epoch>-?\\d+)"
-            + "(, heartbeatIntervalMs=(?<interval>-?\\d+))?");
+            + ".*?ConsumerGroupHeartbeat(?<kind>Request|Response)Data\\(.*?memberEpoch=(?<epoch>-?\\d+)");
     private static final Pattern NON_MEMBER_COMMIT = Pattern.compile(
         "apiKey=OFFSET_COMMIT,.*?clientId=(?<who>[^,]+),.*?generationIdOrMemberEpoch=-1,");
     private static final Pattern TOPIC = Pattern.compile("topicId=([\\w-]+), partitions=\\[([\\d, ]+)]");
@@ -68,10 +67,8 @@ final class RequestRecorder extends AbstractAppender {
             return;
         }
         Line line = pending.remove(exchange.group("id"));
-        if (!text.contains("errorCode=0,"))
-            return;
-        line.put("intervalMs", Long.parseLong(exchange.group("interval")));
-        journal.write(addPartitions(line, "assignment", text).put("epoch", Long.parseLong(exchange.group("epoch"))).end("ok"));
+        if (text.contains("errorCode=0,"))
+            journal.write(addPartitions(line, "assignment", text).put("epoch", Long.parseLong(exchange.group("epoch"))).end("ok"));
     }
 
     /** Omits the field if the message has no list, which means that the list is unchanged. */
