@@ -38,6 +38,7 @@ internal sealed class BrokerTiering : BrokerFeature
     private readonly PeriodicJob _storeCheck;
     private readonly List<TieringTask> _tasks;
     private readonly DeletedTopicSweep _sweep;
+    private readonly LateObjectCleaner _lateObjects;
 
     public BrokerTiering(BrokerContext broker, BrokerTieringDependencies dependencies)
     {
@@ -77,6 +78,7 @@ internal sealed class BrokerTiering : BrokerFeature
             CreateRandomId = CreateRandomId,
             GetTrustedTimeMs = GetTrustedTimeMs,
             HasValidSession = dependencies.HasValidSession,
+            WatchAttempt = (segment, metadataTopicId) => _lateObjects!.Watch(segment, metadataTopicId),
             GetMaxFetchWaitMs = () => broker.Live.Broker.Int("remote.fetch.max.wait.ms"),
             Failures = dependencies.Failures,
             Count = Counters.Count,
@@ -86,10 +88,12 @@ internal sealed class BrokerTiering : BrokerFeature
         // This also runs on a broker without tiered replicas, because the others wait for its proof of access.
         _storeCheck = new(_loop, _tier, "checking the store", guard.Maintain);
         _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata);
+        _lateObjects = new LateObjectCleaner(_loop, _tier);
         _tasks =
         [
             _storeCheck,
             _sweep,
+            _lateObjects,
             new BackupTask(_loop, _tier, broker, backups),
             new SchemaBackupTask(_loop, _tier, broker, backups, dependencies.Schemas),
         ];

@@ -89,6 +89,9 @@ public sealed record TieringDependencies
     /// <summary>Returns false if the broker may have been fenced, so that its metadata may be outdated.</summary>
     public required Func<bool> HasValidSession { get; init; }
 
+    /// <inheritdoc cref="Tasks.LateObjectCleaner.Watch"/>
+    public required Action<RemoteSegment, Uuid> WatchAttempt { get; init; }
+
     /// <summary>Returns <c>remote.fetch.max.wait.ms</c>.</summary>
     public required Func<int> GetMaxFetchWaitMs { get; init; }
 

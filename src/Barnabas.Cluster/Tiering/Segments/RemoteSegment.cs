@@ -85,4 +85,10 @@ public sealed record RemoteSegment(RemotePartition Partition, Uuid Id, long Star
 public sealed record RemoteSegments(RemoteSegment[] All, long DeletedEnd)
 {
     public static RemoteSegments None { get; } = new([], 0);
+
+    /// <summary>The ID of the metadata topic that lists the segments. <see cref="None"/> has the default ID.</summary>
+    public Uuid MetadataTopicId { get; init; }
+
+    /// <summary>Returns the current state of a segment, or null if it is not listed.</summary>
+    public RemoteSegmentState? FindState(RemoteSegment segment) => Array.FindLast(All, each => each.Id == segment.Id)?.State;
 }

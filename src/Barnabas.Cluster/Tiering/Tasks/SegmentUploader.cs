@@ -1,6 +1,8 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log;
 using Barnabas.Log.Tiering;
 
@@ -134,7 +136,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             return;
         }
 
-        var segment = Current = new RemoteSegment(
+        Current = new RemoteSegment(
             owner.Partition,
             new Uuid(owner.Catalog.Series!.Value, Tier.CreateRandomId().Low),
             upload.StartOffset,
@@ -146,16 +148,32 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             MaxTimestampMs = upload.MaxTimestampMs,
             HasAborts = upload.Indexes[(int)RemoteIndexKind.Transaction].Length > 0,
         };
-        Tier.Metadata.Write([segment], Then(() => ReadMetadata(owner.Partition, segments =>
-                {
-                    owner.Update(segments);
-                    var nowMs = owner.Loop.NowWallMs;
-                    Tier.Workers.Run(TierWork.Upload, segment.SizeBytes, () => Copy(segment, upload, catalog, nowMs), Then(OnCopied));
-                })));
+        Tier.Metadata.Write([Current], Then(() => ReadMetadata(owner.Partition, segments => StartCopy(upload, catalog, segments))));
     }
 
-    // Runs on a worker. The next leader, or the deletion of the topic, may already have removed this attempt from the metadata, so nothing
-    // else would delete what arrives afterwards.
+    private void StartCopy(SegmentUpload upload, SegmentCatalog catalog, RemoteSegments segments)
+    {
+        var (segment, nowMs) = (Current!, owner.Loop.NowWallMs);
+        owner.Update(segments);
+        if (segments.FindState(segment) is null)
+        {
+            Fail(new TieredStorageException($"{TopicNames.RemoteLogMetadata} does not list the upload at offset {segment.StartOffset}"));
+            return;
+        }
+
+        Tier.Workers.Run(
+            TierWork.Upload,
+            segment.SizeBytes,
+            () => Copy(segment, upload, catalog, nowMs),
+            error =>
+            {
+                Tier.WatchAttempt(segment, segments.MetadataTopicId);
+                Then(OnCopied)(error);
+            }
+        );
+    }
+
+    // Runs on a worker. A former leader deletes its objects immediately, because it may be shutting down.
     private void Copy(RemoteSegment segment, SegmentUpload upload, SegmentCatalog catalog, long nowMs)
     {
         var leaderEpoch = _source.LeaderEpoch;

@@ -1,0 +1,92 @@
+using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Tiering;
+
+/// <summary>Tests uploads that continue after another broker has deleted them, as after a long pause.</summary>
+[Trait("Category", "Slow")]
+public sealed class LateUploadTests : TieredNodes
+{
+    // The upload succeeds if all objects arrive after the deletion, and otherwise fails its verification.
+    [Theory]
+    [InlineData(".log"), InlineData(".rsm-manifest")]
+    public async Task Upload_that_another_broker_has_deleted_leaves_no_objects(string suffix)
+    {
+        var attempt = await StartStalledUploadAsync(suffix);
+        Array.ForEach(ListObjects(), File.Delete);
+        RecordDeletion(attempt);
+
+        Store.Heal();
+
+        Polling.Until(() => Partition.LocalStart == 2 && ListObjects().Length == 3);
+        Assert.Equal("abc", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Former_replica_deletes_its_objects_once_it_reads_the_deletion()
+    {
+        var attempt = await StartStalledUploadAsync(".indexes");
+        var path = Assert.Single(ListObjects());
+        await SetAsync("remote.log.copy.disable=true local.retention.bytes=-2");
+        await JoinAsync();
+        await ReassignAsync(2);
+        Polling.Until(() => Node.Replicas.Find("t", 0) is null);
+        Store.Heal();
+        Polling.Until(() => ListObjects() is []);
+        File.WriteAllText(path, "late");
+        AwaitRounds();
+        Assert.Single(ListObjects());
+
+        RecordDeletion(attempt);
+
+        Polling.Until(() => ListObjects() is []);
+    }
+
+    [Fact]
+    public async Task Late_objects_stay_while_another_cluster_uses_the_store()
+    {
+        var attempt = await StartStalledUploadAsync(".log");
+        var claim = Path.Combine(Root, "barnabas/clusters/other");
+        File.WriteAllText(claim, "");
+        RecordDeletion(attempt);
+        Store.Heal();
+        Polling.Until(() => Node.Log.Contains("deleting the objects of late uploads"));
+        Assert.Equal(3, ListObjects($"{attempt.Id}*").Length);
+
+        File.Delete(claim);
+
+        Polling.Until(() => ListObjects($"{attempt.Id}*") is []);
+    }
+
+    [Fact]
+    public async Task Loss_of_the_metadata_topic_deletes_no_upload()
+    {
+        await StartStalledUploadAsync(".log");
+        await SetAsync("remote.storage.enable=false remote.log.delete.on.disable=true");
+        await Admin.Topics.DeleteAsync(MetadataTopic);
+        Polling.Until(() => Node.Replicas.Find(MetadataTopic, 0) is null);
+
+        Store.Heal();
+
+        Polling.Until(() => Store.Count("Read", ".rsm-manifest") > 0);
+        AwaitRounds();
+        Assert.Equal(3, ListObjects().Length);
+    }
+
+    private async Task<RemoteSegment> StartStalledUploadAsync(string suffix)
+    {
+        var topicId = await StartAsync(broker: OneMetadataReplica);
+        Store.Stall("Put", suffix);
+        Partition.Write("abc");
+        Polling.Until(() => Store.Stalled == 1);
+        var state = new RemoteMetadataState(default);
+        state.Replay(GetPartition(MetadataTopic).Fetch(0).Records, (_, error) => throw error);
+        return Assert.Single(state.GetSegments(new("t", topicId, 0)).All);
+    }
+
+    private void RecordDeletion(RemoteSegment attempt)
+    {
+        var deleted = attempt with { State = RemoteSegmentState.DeleteFinished };
+        GetPartition(MetadataTopic).Produce(RemoteSegmentCodec.CreateBatch([deleted], brokerId: 2, TieredPartition.NowMs));
+    }
+}
