@@ -336,9 +336,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             }
 
             copy.Log.Abandon();
-            var path = promotedPath ?? copy.Log.DirectoryPath;
+        }
+
+        // A resumed move can end before it has opened its future log.
+        if (!keepsCopy && (promotedPath ?? move.Copy?.Log.DirectoryPath ?? move.Leftover?.Path) is { } path)
+        {
             TryOnDestination(move, () =>
-                leftover = keepsCopy ? null : move.To.Files.MarkDeleted(path, move.Source.Partition, dependencies.Randomness.NextUuid())
+                leftover = move.To.Files.MarkDeleted(path, move.Source.Partition, dependencies.Randomness.NextUuid())
             );
         }
 

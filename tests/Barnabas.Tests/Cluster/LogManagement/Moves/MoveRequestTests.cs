@@ -173,6 +173,26 @@ public sealed class MoveRequestTests : IDisposable
     }
 
     [Fact]
+    public void Leftover_future_log_that_cannot_be_opened_is_deleted()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(12);
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.Stop();
+        _fixture.Disk.Before = (_, path) =>
+        {
+            if (path.Contains("-future/0", StringComparison.Ordinal))
+            {
+                throw new DiskFullException("the test", 28);
+            }
+        };
+        _fixture.Start();
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.ListDirectory("b"));
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 12));
+    }
+
+    [Fact]
     public void Leftover_future_log_is_truncated_to_its_source()
     {
         _fixture.CreateTopic("t");
