@@ -9,8 +9,8 @@ namespace Barnabas.Client.Administering;
 internal static class GroupDescriptions
 {
     /// <summary>
-    /// Sends the describe requests of both consumer protocols concurrently, then those of share and streams groups, and uses the response
-    /// that matches each group.
+    /// Sends the describe requests of both consumer protocols concurrently. The groups that they do not find are described as share
+    /// groups, and the remaining ones as streams groups.
     /// </summary>
     public static async Task<Dictionary<string, ItemResult<GroupInfo>>> DescribeAsync(
         AdminCalls calls,

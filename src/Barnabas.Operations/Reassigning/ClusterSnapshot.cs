@@ -111,15 +111,20 @@ internal sealed class ClusterSnapshot
             var live = GetLiveBrokers(cluster);
             var logDirs = admin.Replicas.ListLogDirsAsync(live, null, cancellationToken);
 
-            // The interval grows, because the cluster may only be busy.
+            // The interval grows to limit the requests to a slow cluster.
             for (var interval = BrokerCheckInterval; live.SetEquals(GetLiveBrokers(cluster)); interval += BrokerCheckInterval)
             {
-                if (await Task.WhenAny(logDirs, Task.Delay(interval, cancellationToken)).ConfigureAwait(false) == logDirs)
+                var hasEnded = await Task.WhenAny(logDirs, Task.Delay(interval, cancellationToken)).ConfigureAwait(false) == logDirs;
+                if (!logDirs.IsCompletedSuccessfully)
+                {
+                    // After a failure, this finds a broker that was fenced during the last interval.
+                    cluster = await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
+                }
+
+                if (hasEnded && live.SetEquals(GetLiveBrokers(cluster)))
                 {
                     return (cluster, await logDirs.ConfigureAwait(false));
                 }
-
-                cluster = await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
             }
         }
     }
