@@ -20,6 +20,9 @@ internal sealed class TieredTopic(WireClient client, string name, int partition 
 
     public string Name => name;
 
+    /// <summary>Whether the broker is Kafka, which sometimes fails a lookup with REQUEST_TIMED_OUT long before its timeout.</summary>
+    public bool IsOnKafka { get; init; }
+
     public CreateTopicsResponse.CreatableTopicResult Create(string settings, int partitions = 1, bool validateOnly = false)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
@@ -93,10 +96,10 @@ internal sealed class TieredTopic(WireClient client, string name, int partition 
             Topics = [new() { Name = name, Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp }] }],
         };
 
-        // Kafka returns this error until it has loaded the partition's remote metadata.
+        // Kafka returns REPLICA_NOT_AVAILABLE until it has loaded the partition's remote metadata.
         var found = Polling.Retry(
             () => client.Call<ListOffsetsResponse>(request, 11).Topics[0].Partitions[0],
-            result => result.ErrorCode == ErrorCode.ReplicaNotAvailable
+            result => result.ErrorCode == ErrorCode.ReplicaNotAvailable || (IsOnKafka && result.ErrorCode == ErrorCode.RequestTimedOut)
         );
         return (found.ErrorCode, found.Offset, found.LeaderEpoch, found.Timestamp);
     }

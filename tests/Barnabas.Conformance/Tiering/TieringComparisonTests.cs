@@ -62,6 +62,6 @@ public sealed class TieringComparisonTests
         };
         using var broker = BrokerProcess.Start(kind, settings);
         using var client = new WireClient(broker.Port);
-        return new TieringScript(client, nowMs).Run();
+        return new TieringScript(client, nowMs, isKafka: kind != BrokerKind.Barnabas).Run();
     }
 }

@@ -6,7 +6,7 @@ using static Barnabas.Conformance.Tiering.TieredTopic;
 namespace Barnabas.Conformance.Tiering;
 
 /// <summary>Sends a fixed sequence of requests to a broker with tiered storage, and records the results. Owned by its test.</summary>
-internal sealed class TieringScript(WireClient client, long nowMs)
+internal sealed class TieringScript(WireClient client, long nowMs, bool isKafka)
 {
     public const string RemoteMaximumStep = "offset of a remote maximum timestamp";
     public const long HourMs = 3_600_000;
@@ -135,7 +135,7 @@ internal sealed class TieringScript(WireClient client, long nowMs)
     private void Disable()
     {
         var topic = Fill(Create("disabled", $"{Rolling} local.retention.bytes=5000", partitions: 3));
-        var other = Fill(new TieredTopic(client, topic.Name, partition: 2));
+        var other = Fill(new TieredTopic(client, topic.Name, partition: 2) { IsOnKafka = isKafka });
         Record("enable", topic.Alter(Tiered));
         other.AwaitOffset(LatestTiered, 49);
         topic.AwaitOffset(LatestTiered, 49);
@@ -194,7 +194,7 @@ internal sealed class TieringScript(WireClient client, long nowMs)
 
     private TieredTopic Create(string name, string settings, int partitions = 1)
     {
-        var topic = new TieredTopic(client, name);
+        var topic = new TieredTopic(client, name) { IsOnKafka = isKafka };
         var result = topic.Create(settings, partitions);
         Assert.True(result.ErrorCode == ErrorCode.None, $"{settings}: {result.ErrorMessage}");
         topic.AwaitOffset(Latest, 0);
