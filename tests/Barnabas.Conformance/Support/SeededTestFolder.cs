@@ -20,7 +20,8 @@ internal static class SeededTestFolder
         }
         catch (Exception e)
         {
-            Assert.Fail($"seed {seed} (BARNABAS_SEED={seed}); the data is kept in {folder}\n{e}");
+            // The summary of a test run repeats only the first line.
+            Assert.Fail($"seed {seed} (BARNABAS_SEED={seed}); the data is kept in {folder}; {e.Message.ReplaceLineEndings(" ")}\n{e}");
         }
 
         Directory.Delete(folder, recursive: true);

@@ -236,13 +236,21 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
             Directory.Delete(stray, recursive: true);
         }
 
-        monitor.Until(
-            () => !directories.Any(directory => topics.Names.Any(topic => Directory.EnumerateDirectories(directory, $"{topic}-*").Any())),
-            "the deletion of the round's directories"
+        WaitUntilDeleted(() =>
+            directories.SelectMany(path => topics.Names.SelectMany(name => Directory.GetDirectories(path, $"{name}-*")))
         );
-        monitor.Until(
-            () => Directory.GetFiles(cluster.Store, "*.rsm-manifest", SearchOption.AllDirectories) is [],
-            "the deletion of the round's remote segments"
-        );
+        WaitUntilDeleted(() => Directory.GetFiles(cluster.Store, "*.rsm-manifest", SearchOption.AllDirectories));
+    }
+
+    private void WaitUntilDeleted(Func<IEnumerable<string>> listPaths)
+    {
+        try
+        {
+            monitor.Until(() => !listPaths().Any());
+        }
+        catch (TimeoutException)
+        {
+            Assert.Fail($"these paths remain after the deletion of their topics: {string.Join(", ", listPaths())}");
+        }
     }
 }
