@@ -37,7 +37,7 @@ public sealed class ClusterSnapshotTests
         }
         else
         {
-            Assert.Equal(ErrorCode.UnknownServerError, (await Assert.ThrowsAsync<BarnabasException>(() => reading)).Error);
+            Assert.Equal(ErrorCode.UnknownServerError, (await Assert.ThrowsAsync<AdminException>(() => reading)).Error);
         }
     }
 }
