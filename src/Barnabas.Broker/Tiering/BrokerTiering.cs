@@ -78,7 +78,7 @@ internal sealed class BrokerTiering : BrokerFeature
             CreateRandomId = CreateRandomId,
             GetTrustedTimeMs = GetTrustedTimeMs,
             HasValidSession = dependencies.HasValidSession,
-            WatchAttempt = (segment, metadataTopicId) => _lateObjects!.Watch(segment, metadataTopicId),
+            WatchAttempt = (segment, replay) => _lateObjects!.Watch(segment, replay),
             GetMaxFetchWaitMs = () => broker.Live.Broker.Int("remote.fetch.max.wait.ms"),
             Failures = dependencies.Failures,
             Count = Counters.Count,

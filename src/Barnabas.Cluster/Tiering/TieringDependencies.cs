@@ -90,7 +90,7 @@ public sealed record TieringDependencies
     public required Func<bool> HasValidSession { get; init; }
 
     /// <inheritdoc cref="Tasks.LateObjectCleaner.Watch"/>
-    public required Action<RemoteSegment, Uuid> WatchAttempt { get; init; }
+    public required Action<RemoteSegment, object> WatchAttempt { get; init; }
 
     /// <summary>Returns <c>remote.fetch.max.wait.ms</c>.</summary>
     public required Func<int> GetMaxFetchWaitMs { get; init; }

@@ -71,7 +71,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
     /// <summary>Returns a partition's segments. The result is the same instance until they change.</summary>
     public RemoteSegments GetSegments(RemotePartition partition) =>
         _partitions.TryGetValue(partition, out var state)
-            ? state.Published ??= new([.. state.Segments], state.LastDeleted?.EndOffset ?? 0) { MetadataTopicId = topicId }
+            ? state.Published ??= new([.. state.Segments], state.LastDeleted?.EndOffset ?? 0) { Replay = state }
             : RemoteSegments.None;
 
     /// <summary>

@@ -86,8 +86,8 @@ public sealed record RemoteSegments(RemoteSegment[] All, long DeletedEnd)
 {
     public static RemoteSegments None { get; } = new([], 0);
 
-    /// <summary>The ID of the metadata topic that lists the segments. <see cref="None"/> has the default ID.</summary>
-    public Uuid MetadataTopicId { get; init; }
+    /// <summary>Identifies the replay that produced this list. Within one replay, only a deletion removes a segment.</summary>
+    public object? Replay { get; init; }
 
     /// <summary>Returns the current state of a segment, or null if it is not listed.</summary>
     public RemoteSegmentState? FindState(RemoteSegment segment) => Array.FindLast(All, each => each.Id == segment.Id)?.State;

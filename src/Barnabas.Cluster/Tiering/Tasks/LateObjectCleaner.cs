@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Tiering.Segments;
 
@@ -10,16 +9,15 @@ namespace Barnabas.Cluster.Tiering.Tasks;
 /// </summary>
 public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : TieringTask(loop, tier, "deleting the objects of late uploads")
 {
-    private readonly List<Attempt> _undecided = [];
-    private readonly Queue<RemoteSegment> _deleted = new();
+    private const int MaxAttempts = 10_000;
 
-    /// <summary>Watches an attempt that has stopped writing, and whose start this broker has read from a topic. Thread-safe.</summary>
-    public void Watch(RemoteSegment segment, Uuid metadataTopicId) =>
-        Post(() =>
-        {
-            _undecided.Add(new(segment, metadataTopicId));
-            Request();
-        });
+    private readonly Queue<Attempt> _undecided = new(),
+        _deleted = new();
+
+    /// <summary>Watches an attempt that has stopped writing. Thread-safe.</summary>
+    /// <param name="segment">The attempt.</param>
+    /// <param name="replay">The <see cref="RemoteSegments.Replay"/> of a read that has listed the attempt.</param>
+    public void Watch(RemoteSegment segment, object replay) => Post(() => Add(_undecided, new(segment, replay)));
 
     protected override void BeginRound()
     {
@@ -47,12 +45,29 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         }
     }
 
+    // An object that cannot be deleted must not keep the others.
+    protected override void Fail(Exception error)
+    {
+        _deleted.Enqueue(_deleted.Dequeue());
+        base.Fail(error);
+    }
+
+    private static void Add(Queue<Attempt> queue, Attempt attempt)
+    {
+        if (queue.Count == MaxAttempts)
+        {
+            queue.Dequeue();
+        }
+
+        queue.Enqueue(attempt);
+    }
+
     private void Post(Action action) => Then(action)(null);
 
     private void Decide(Attempt attempt, RemoteSegments segments)
     {
-        // Lost metadata must never cause a deletion.
-        if (segments.MetadataTopicId != attempt.MetadataTopicId)
+        // A segment is also absent if the metadata topic was replaced or has gained partitions, which must never cause a deletion.
+        if (segments.Replay != attempt.Replay)
         {
             return;
         }
@@ -61,17 +76,17 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         var state = segments.FindState(attempt.Segment);
         if (state == RemoteSegmentState.CopyStarted)
         {
-            _undecided.Add(attempt);
+            Add(_undecided, attempt);
         }
         else if (state != RemoteSegmentState.CopyFinished)
         {
-            _deleted.Enqueue(attempt.Segment);
+            Add(_deleted, attempt);
         }
     }
 
     private void DeleteNext()
     {
-        if (!_deleted.TryPeek(out var segment))
+        if (!_deleted.TryPeek(out var attempt))
         {
             EndRound();
             return;
@@ -83,7 +98,7 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
             () =>
             {
                 Tier.VerifyStore();
-                Tier.Objects.Delete(segment);
+                Tier.Objects.Delete(attempt.Segment);
             },
             Then(() =>
             {
@@ -93,5 +108,5 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         );
     }
 
-    private sealed record Attempt(RemoteSegment Segment, Uuid MetadataTopicId);
+    private sealed record Attempt(RemoteSegment Segment, object Replay);
 }

@@ -155,6 +155,8 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
     {
         var (segment, nowMs) = (Current!, owner.Loop.NowWallMs);
         owner.Update(segments);
+
+        // The absence of the segment from a later read proves its deletion only if it is listed now.
         if (segments.FindState(segment) is null)
         {
             Fail(new TieredStorageException($"{TopicNames.RemoteLogMetadata} does not list the upload at offset {segment.StartOffset}"));
@@ -167,7 +169,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             () => Copy(segment, upload, catalog, nowMs),
             error =>
             {
-                Tier.WatchAttempt(segment, segments.MetadataTopicId);
+                Tier.WatchAttempt(segment, segments.Replay!);
                 Then(OnCopied)(error);
             }
         );

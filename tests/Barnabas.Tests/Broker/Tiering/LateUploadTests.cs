@@ -59,12 +59,14 @@ public sealed class LateUploadTests : TieredNodes
     }
 
     [Fact]
-    public async Task Loss_of_the_metadata_topic_deletes_no_upload()
+    public async Task Replacement_of_the_metadata_topic_deletes_no_upload()
     {
-        await StartStalledUploadAsync(".log");
+        var attempt = await StartStalledUploadAsync(".log");
         await SetAsync("remote.storage.enable=false remote.log.delete.on.disable=true");
         await Admin.Topics.DeleteAsync(MetadataTopic);
         Polling.Until(() => Node.Replicas.Find(MetadataTopic, 0) is null);
+        Node.CreateTopic(MetadataTopic);
+        Record(attempt with { Id = new(1, 1) });
 
         Store.Heal();
 
@@ -84,9 +86,8 @@ public sealed class LateUploadTests : TieredNodes
         return Assert.Single(state.GetSegments(new("t", topicId, 0)).All);
     }
 
-    private void RecordDeletion(RemoteSegment attempt)
-    {
-        var deleted = attempt with { State = RemoteSegmentState.DeleteFinished };
-        GetPartition(MetadataTopic).Produce(RemoteSegmentCodec.CreateBatch([deleted], brokerId: 2, TieredPartition.NowMs));
-    }
+    private void RecordDeletion(RemoteSegment attempt) => Record(attempt with { State = RemoteSegmentState.DeleteFinished });
+
+    private void Record(RemoteSegment segment) =>
+        GetPartition(MetadataTopic).Produce(RemoteSegmentCodec.CreateBatch([segment], brokerId: 2, TieredPartition.NowMs));
 }
