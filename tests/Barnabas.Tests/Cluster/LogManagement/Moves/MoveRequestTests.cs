@@ -172,24 +172,29 @@ public sealed class MoveRequestTests : IDisposable
         Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 12));
     }
 
-    [Fact]
-    public void Leftover_future_log_that_cannot_be_opened_is_deleted()
+    [Theory, InlineData(false), InlineData(true)]
+    public void Move_that_ends_before_it_opens_its_leftover_keeps_it_only_if_the_source_has_failed(bool hasFailed)
     {
-        _fixture.CreateTopic("t");
+        var topic = _fixture.CreateTopic("t");
         _fixture.Fill(12);
         _fixture.MoveSlowly(_fixture.B);
         _fixture.Stop();
-        _fixture.Disk.Before = (_, path) =>
-        {
-            if (path.Contains("-future/0", StringComparison.Ordinal))
-            {
-                throw new DiskFullException("the test", 28);
-            }
-        };
         _fixture.Start();
-        _fixture.Advance(1);
-        Assert.Empty(_fixture.ListDirectory("b"));
-        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 12));
+        _fixture.B.Health.FreeSpace.MarkFull();
+        _fixture.Pump();
+        Assert.Null(_fixture.InProgress.Single().View);
+        if (hasFailed)
+        {
+            _fixture.A.Health.Fail("the test", new IOException("the test"));
+        }
+        else
+        {
+            _fixture.DeleteTopic(topic);
+        }
+
+        _fixture.Advance(600);
+        Assert.Empty(_fixture.InProgress);
+        Assert.Equal(hasFailed ? 1 : 0, _fixture.ListDirectory("b").Length);
     }
 
     [Fact]
