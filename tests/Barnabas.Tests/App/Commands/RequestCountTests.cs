@@ -133,10 +133,11 @@ public sealed class RequestCountTests : IAsyncDisposable
     [Fact]
     public async Task Tiered_cluster_has_the_same_limit()
     {
+        // Every replica runs its tasks in each interval. If they saturate the brokers, the client probes and hedges while it waits.
         await StartAsync(
             "remote.log.storage.system.enable=true",
             $"rsm.config.storage.root={_store.Path}",
-            "remote.log.manager.task.interval.ms=200"
+            $"remote.log.manager.task.interval.ms={2 * PartitionCount}"
         );
         Assert.Equal(0, (await _cluster.RunAsync("config set topic big remote.storage.enable=true")).Code);
         await OperatedCluster.UntilAsync(async () => (await _cluster.RunAsync("tier status big")).Code == 0);
