@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Tiering.Tasks;
 /// </summary>
 public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : TieringTask(loop, tier, "deleting the objects of late uploads")
 {
-    private const int MaxAttempts = 10_000;
+    private const int MaxQueueLength = 10_000;
 
     private readonly Queue<Attempt> _undecided = new(),
         _deleted = new();
@@ -45,7 +45,7 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         }
     }
 
-    // An object that cannot be deleted must not keep the others.
+    // An object that cannot be deleted must not block the other deletions.
     protected override void Fail(Exception error)
     {
         _deleted.Enqueue(_deleted.Dequeue());
@@ -54,7 +54,7 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
 
     private static void Add(Queue<Attempt> queue, Attempt attempt)
     {
-        if (queue.Count == MaxAttempts)
+        if (queue.Count == MaxQueueLength)
         {
             queue.Dequeue();
         }

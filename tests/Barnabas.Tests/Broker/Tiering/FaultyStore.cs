@@ -17,6 +17,9 @@ internal sealed class FaultyStore : IObjectStore
     /// <summary>The number of calls that wait for <see cref="Heal"/>.</summary>
     public int Stalled => Volatile.Read(ref _stalled);
 
+    /// <summary>Deletions of keys that contain this text fail, regardless of the other faults.</summary>
+    public string? DeniedDeletions { get; set; }
+
     public IObjectStore Wrap(IObjectStore inner)
     {
         _inner = inner;
@@ -48,6 +51,11 @@ internal sealed class FaultyStore : IObjectStore
     private IObjectStore Intercept(string key, [CallerMemberName] string call = "")
     {
         _calls.Enqueue((call, key));
+        if (call == nameof(Delete) && DeniedDeletions is { } denied && key.Contains(denied))
+        {
+            throw new TieredStorageException("injected denial");
+        }
+
         if (_fault is { } fault && (fault.Call ?? call) == call && key.Contains(fault.Text))
         {
             var healed = fault.Healed ?? throw new TieredStorageException("injected failure");

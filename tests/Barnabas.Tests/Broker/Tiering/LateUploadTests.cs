@@ -75,15 +75,52 @@ public sealed class LateUploadTests : TieredNodes
         Assert.Equal(3, ListObjects().Length);
     }
 
+    [Fact]
+    public void Partitions_of_one_metadata_topic_have_different_replays()
+    {
+        var segment = new RemoteSegment(new("t", new(1, 1), 0), new(1, 1), 0, 2, [new(0, 0)]) { SizeBytes = 1, MaxTimestampMs = 0 };
+        var state = new RemoteMetadataState(default);
+
+        Assert.Same(Replay(state), Replay(state));
+        Assert.NotEqual(Replay(state), Replay(new(state.TopicId)));
+
+        object? Replay(RemoteMetadataState target)
+        {
+            target.Replay(RemoteSegmentCodec.CreateBatch([segment], brokerId: 1, nowMs: 0), (_, error) => throw error);
+            return target.GetSegments(segment.Partition).Replay;
+        }
+    }
+
+    [Fact]
+    public async Task Failing_deletion_does_not_block_that_of_a_later_upload()
+    {
+        var first = await StartStalledUploadAsync(".log");
+        RecordDeletion(first);
+        Store.DeniedDeletions = $"{first.Id}";
+        Store.Heal();
+        Polling.Until(() => Partition.LocalStart == 2 && Store.Count("Delete", $"{first.Id}") > 0);
+        RecordDeletion(StallUpload(".log", "de"));
+
+        Store.Heal();
+
+        Polling.Until(() => Partition.LocalStart == 4 && ListObjects().Length == 9);
+        Assert.Equal(3, ListObjects($"{first.Id}*").Length);
+    }
+
     private async Task<RemoteSegment> StartStalledUploadAsync(string suffix)
     {
-        var topicId = await StartAsync(broker: OneMetadataReplica);
+        await StartAsync(broker: OneMetadataReplica);
+        return StallUpload(suffix, "abc");
+    }
+
+    private RemoteSegment StallUpload(string suffix, string keys)
+    {
         Store.Stall("Put", suffix);
-        Partition.Write("abc");
+        Partition.Write(keys);
         Polling.Until(() => Store.Stalled == 1);
         var state = new RemoteMetadataState(default);
         state.Replay(GetPartition(MetadataTopic).Fetch(0).Records, (_, error) => throw error);
-        return Assert.Single(state.GetSegments(new("t", topicId, 0)).All);
+        return Assert.Single(state.GetSegments(state.Partitions.Single()).All, each => each.State == RemoteSegmentState.CopyStarted);
     }
 
     private void RecordDeletion(RemoteSegment attempt) => Record(attempt with { State = RemoteSegmentState.DeleteFinished });
