@@ -25,6 +25,7 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Config">The current configuration.</param>
 /// <param name="Metadata">The current metadata.</param>
 /// <param name="Threads">Runs the loops.</param>
+/// <param name="RequestLoops">The loops of the client connections.</param>
 /// <param name="Clock">The broker's clock.</param>
 /// <param name="Randomness">Generates the names of renamed partition directories.</param>
 /// <param name="ReportOffline">Reports failed directories to the controller.</param>
@@ -38,6 +39,7 @@ internal sealed record LogManagerDependencies(
     LiveConfig Config,
     MetadataPublisher Metadata,
     INodeThreads Threads,
+    IReadOnlyList<Loop> RequestLoops,
     IClock Clock,
     Randomness Randomness,
     Action<Uuid> ReportOffline,
@@ -77,6 +79,7 @@ internal sealed class LogManager : IMetadataSubscriber
             {
                 // A turn copies at most a few MiB, because other work shares the background threads.
                 Loop = new Loop("moves", dependencies.Threads.Background, dependencies.Clock, maxTasksPerTurn: 4),
+                RequestLoops = dependencies.RequestLoops,
                 BytesPerSecond = () =>
                     dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
                 ChunkBytes = dependencies.Overrides.MoveChunkBytes,

@@ -72,6 +72,7 @@ internal sealed class BrokerStage
                 metadata.Live,
                 metadata.Driver.Publisher,
                 threads,
+                network.Listeners.Loops,
                 clock,
                 random.Split(),
                 lifecycle.ReportOffline,

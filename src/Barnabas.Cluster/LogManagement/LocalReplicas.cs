@@ -312,6 +312,7 @@ public sealed class LocalReplicas
         {
             directory.Health.OnResourceExhausted(e);
             _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
+            return;
         }
         catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
         {
@@ -323,6 +324,8 @@ public sealed class LocalReplicas
         {
             directory.Health.Fail($"truncating {replica.Partition}", e);
         }
+
+        ReplicaSwitch.End(replica, successor: null);
     }
 
     // A null configuration keeps the current one. Only the shard knows it, because an earlier change may still be in the shard's queue.
@@ -405,6 +408,7 @@ public sealed class LocalReplicas
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         if (replaced is not null)
         {
+            ReplicaSwitch.End(replaced, replica);
             Changed?.Invoke(replaced, false);
         }
 

@@ -114,7 +114,7 @@ public sealed class AppendTask : LoopTask
     {
         for (var part = _first; part is not null; part = part.NextInTask)
         {
-            if (part.Replica == replica && part.Error == ErrorCode.None)
+            if (part.Replica == replica && part.Error == ErrorCode.None && !replica.SurvivesFailure(part))
             {
                 part.Reject(error);
             }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -10,6 +11,13 @@ internal sealed class ParkedAppends
 {
     private readonly AckQueue _forCommit = new();
     private readonly AckQueue _forFlush = new();
+    private Predecessor? _predecessor;
+
+    /// <summary>
+    /// Passes the results on to the appends of a replaced replica, which end below <paramref name="endOffset"/>. They stay on its
+    /// <paramref name="loop"/>, because that owns their tasks and timeouts.
+    /// </summary>
+    public void Inherit(ParkedAppends replaced, Loop loop, long endOffset) => _predecessor = new Predecessor(replaced, loop, endOffset);
 
     /// <summary>Parks an append. Returns false if it is already complete, or has failed because the leader or ISR changed.</summary>
     /// <param name="part">An append from this turn.</param>
@@ -47,19 +55,56 @@ internal sealed class ParkedAppends
     public void Commit(long highWatermark) => _forCommit.Release(highWatermark, ErrorCode.None);
 
     /// <summary>
-    /// Fails the acks=all appends immediately when the ISR falls below min.insync.replicas, because nothing can be committed.
+    /// Completes the acks=all appends below the high watermark, and the acks=1 appends below <paramref name="ackedEnd"/>. The other
+    /// acks=all appends fail if the ISR is smaller than min.insync.replicas, because nothing can be committed.
     /// </summary>
-    public void FailUncommitted() => _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
+    public void Complete(long highWatermark, long ackedEnd, bool hasMinIsr)
+    {
+        Commit(highWatermark);
+        if (!hasMinIsr)
+        {
+            _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
+        }
 
-    /// <summary>Completes the acks=1 appends below an offset.</summary>
-    public void Flush(long storedEnd) => _forFlush.Release(storedEnd, ErrorCode.None);
+        _forFlush.Release(ackedEnd, ErrorCode.None);
+        if (_predecessor?.Complete(highWatermark, ackedEnd, hasMinIsr) == true)
+        {
+            _predecessor = null;
+        }
+    }
 
     /// <summary>Fails all parked appends, because the partition has moved, failed or been deleted.</summary>
     public void Fail(ErrorCode error)
     {
         _forCommit.Fail(error);
         _forFlush.Fail(error);
+        _predecessor?.Fail(error);
+        _predecessor = null;
     }
 
     private AckQueue GetQueue(PartitionAppend part) => part.Committed ? _forCommit : _forFlush;
+
+    /// <summary>Posts results to the appends of the replaced replica. Owned by the new replica's shard.</summary>
+    private sealed class Predecessor(ParkedAppends appends, Loop loop, long endOffset)
+    {
+        private (long, long, bool) _posted = (-1, -1, false);
+
+        /// <summary>Returns whether every append has its result.</summary>
+        public bool Complete(long highWatermark, long ackedEnd, bool hasMinIsr)
+        {
+            var progress = (highWatermark, Math.Min(ackedEnd, endOffset), hasMinIsr);
+            if (progress != _posted)
+            {
+                _posted = progress;
+                Post(highWatermark, ackedEnd, hasMinIsr);
+            }
+
+            return ackedEnd >= endOffset && (highWatermark >= endOffset || !hasMinIsr);
+        }
+
+        public void Fail(ErrorCode error) => loop.Post(new ActionTask(() => appends.Fail(error)));
+
+        private void Post(long highWatermark, long ackedEnd, bool hasMinIsr) =>
+            loop.Post(new ActionTask(() => appends.Complete(highWatermark, ackedEnd, hasMinIsr)));
+    }
 }

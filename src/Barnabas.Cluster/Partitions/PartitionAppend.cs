@@ -113,6 +113,35 @@ public sealed class PartitionAppend
         LogStartOffset = result.LogStartOffset;
     }
 
+    /// <summary>
+    /// Redirects the part to the replica that has replaced its target, or rejects it if the target has stayed offline. Returns the switch
+    /// that must end before the part is posted, or null.
+    /// </summary>
+    public ReplicaSwitch? FollowSwitches()
+    {
+        while (Replica!.Switch is { } next)
+        {
+            // After a failed write, this batch could overtake the one that was rejected.
+            var hasFailed = Replica.Failure is { Error: ErrorCode.KafkaStorageError };
+            if (!hasFailed && !next.HasEnded)
+            {
+                return next;
+            }
+
+            if (hasFailed || next.Successor is null)
+            {
+                Error = Replica.CheckLeader(-1);
+                break;
+            }
+
+            // A reopened log does not know the offsets of earlier markers, so it cannot validate the guard.
+            Replica = next.Successor;
+            Check = Check == TransactionCheck.Passed ? TransactionCheck.Required : Check;
+        }
+
+        return null;
+    }
+
     /// <summary>Rejects the batch and clears its offsets.</summary>
     public void Reject(ErrorCode error, string? message = null)
     {

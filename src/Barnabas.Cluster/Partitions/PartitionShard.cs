@@ -159,6 +159,7 @@ public sealed class PartitionShard
         }
 
         Health.OnResourceExhausted(exhausted);
+        replica.BeginSwitch().AwaitsRewind = true;
         TakeOffline(replica, new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
         rewind(replica);
     }
@@ -178,7 +179,8 @@ public sealed class PartitionShard
         replica.Fail(failure);
     }
 
-    private void EndTurn()
+    /// <summary>Writes the staged batches, and acknowledges or parks their appends. A task may call this to end a turn early.</summary>
+    internal void EndTurn()
     {
         if (_touched.Count > 0)
         {

@@ -26,7 +26,7 @@ public sealed class Replica
     // The ranges to prefetch: a replica's references, which precede its other fields; the replica with the objects that its constructor
     // creates; and its state.
     private const int ReferenceBytes = 128;
-    private const int BytesWithParts = 704;
+    private const int BytesWithParts = 736;
     private const int StateBytes = 64;
 
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
@@ -37,6 +37,7 @@ public sealed class Replica
     private readonly int _nodeId;
     private ReplicaState _state;
     private ReplicaFailure? _failure;
+    private ReplicaSwitch? _switch;
     private FinalRejections? _finalRejections;
     private FirstSequences? _firstSequences;
     private LogView _publishedView;
@@ -77,6 +78,12 @@ public sealed class Replica
             _firstSequences = replaced._firstSequences;
             _finalRejections = replaced._finalRejections;
             _isHandingOver = replaced._isHandingOver;
+            var end = replaced._publishedView.LogEndOffset;
+            HasInheritedAppends = state.IsLeader && !LeaderTerm.Begins(replaced.State, state) && log.LogEndOffset >= end;
+            if (HasInheritedAppends)
+            {
+                _parked.Inherit(replaced._parked, replaced.Shard.Loop, end);
+            }
         }
 
         Term =
@@ -108,6 +115,12 @@ public sealed class Replica
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
+
+    /// <summary>The switch to a replica that replaces this one, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
+    public ReplicaSwitch? Switch => Volatile.Read(ref _switch);
+
+    /// <summary>Whether this replica completes the parked appends of the one that it has replaced.</summary>
+    internal bool HasInheritedAppends { get; }
 
     /// <summary>Whether a change to the log was interrupted, so that it cannot be closed. Read it after <see cref="Fail"/>.</summary>
     public bool NeedsRecovery => _log.IsFailed;
@@ -231,7 +244,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         Extensions.OnStateChanged(_state);
-        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork)
+        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork || HasInheritedAppends)
         {
             Touch();
         }
@@ -308,6 +321,12 @@ public sealed class Replica
     internal bool Park(PartitionAppend part)
     {
         Shard.Loop.CheckOwned();
+        if (_failure is not null && SurvivesFailure(part))
+        {
+            // The log belongs to the thread that rewinds it.
+            return _parked.TryAdd(part, _state, _highWatermark);
+        }
+
         // An append that completed before the failure still succeeds: the turn wrote it and then retired the replica.
         var doneEnd = part.Committed ? _highWatermark : AckedEnd;
         if (_failure is { } failure && part.LastOffset >= doneEnd)
@@ -318,6 +337,10 @@ public sealed class Replica
 
         return _parked.TryAdd(part, _state, doneEnd);
     }
+
+    /// <summary>Returns whether a part's batch is written, so that the replica that is replacing this one will have it.</summary>
+    internal bool SurvivesFailure(PartitionAppend part) =>
+        _switch is { HasEnded: false } && part.LastOffset >= 0 && part.LastOffset < _publishedView.LogEndOffset;
 
     /// <summary>Cancels a wait. Returns false if the part has already completed.</summary>
     internal bool Unpark(PartitionAppend part) => _parked.Remove(part);
@@ -499,12 +522,7 @@ public sealed class Replica
             Extensions.OnHighWatermarkAdvanced();
         }
 
-        if (!_state.HasMinIsr)
-        {
-            _parked.FailUncommitted();
-        }
-
-        _parked.Flush(AckedEnd);
+        _parked.Complete(_highWatermark, AckedEnd, _state.HasMinIsr);
         CompleteHandOverIfReplicated();
         _deletions.CompleteReady();
         Flushes.FlushIfNeeded();
@@ -578,7 +596,17 @@ public sealed class Replica
         _log.Abandon();
     }
 
-    /// <summary>Takes the replica offline and fails every waiting request with the error. Call on the shard.</summary>
+    /// <summary>Announces that this replica will go offline to be replaced. Call on the shard.</summary>
+    internal ReplicaSwitch BeginSwitch()
+    {
+        Volatile.Write(ref _switch, _switch ?? new ReplicaSwitch(this, _parked));
+        return _switch;
+    }
+
+    /// <summary>
+    /// Takes the replica offline and fails the waiting requests, except for the appends that await a <see cref="Switch"/>. Call on the
+    /// shard.
+    /// </summary>
     public void Fail(ReplicaFailure failure)
     {
         Shard.Loop.CheckOwned();
@@ -593,7 +621,11 @@ public sealed class Replica
         }
 
         Volatile.Write(ref _failure, failure);
-        _parked.Fail(failure.Error);
+        if (_switch is not { HasEnded: false })
+        {
+            _parked.Fail(failure.Error);
+        }
+
         _deletions.Fail(failure.Error);
         Flushes.Stop();
         CompleteHandOverIfReplicated();

@@ -176,7 +176,7 @@ public sealed class LogCopy : IDisposable
 
     /// <summary>
     /// Passes the producers' recent batches to the completed copy after it has been reopened. Its snapshot has only each producer's last
-    /// batch, but a producer retries all batches that were waiting for their acknowledgement when the leader moved.
+    /// batch, but a producer may retry any batch whose acknowledgement it has not received.
     /// </summary>
     public void PassRecentBatches(PartitionLog reopened) => reopened.Producers.TakeEarlierBatches(_log.Producers);
 

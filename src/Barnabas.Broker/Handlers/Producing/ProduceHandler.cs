@@ -194,7 +194,14 @@ internal sealed class ProduceHandler(
         }
 
         // Coordinators can replay only the records that they wrote, so clients may not produce to internal topics.
-        return TopicNames.IsInternal(topic!) ? ErrorCode.InvalidTopicException : replica?.CheckLeader(-1) ?? missingReplicaError;
+        if (TopicNames.IsInternal(topic!))
+        {
+            return ErrorCode.InvalidTopicException;
+        }
+
+        // A leader that is moving is checked again when its switch has ended.
+        var error = replica?.CheckLeader(-1) ?? missingReplicaError;
+        return error == ErrorCode.NotLeaderOrFollower && replica is { Switch: not null, State.IsLeader: true } ? ErrorCode.None : error;
     }
 
     // A transactional batch fails the whole request if the request has no transactional ID, or one that the client may not use.

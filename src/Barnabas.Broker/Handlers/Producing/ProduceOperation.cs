@@ -122,7 +122,16 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
     {
         foreach (var part in Parts)
         {
-            if (part.Error == ErrorCode.None && (!onlyHeld || part.IsHeld))
+            if (IsPending(part, onlyHeld) && part.FollowSwitches() is { } running)
+            {
+                AppendAfter(running, onlyHeld);
+                return;
+            }
+        }
+
+        foreach (var part in Parts)
+        {
+            if (IsPending(part, onlyHeld))
             {
                 GetOrCreateTask(part.Replica!.Shard).Add(part);
             }
@@ -224,6 +233,11 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             }
         }
     }
+
+    // The request has not been applied, so the connection's later requests cannot overtake it.
+    private void AppendAfter(ReplicaSwitch running, bool onlyHeld) => running.WhenEnded(_request.Loop, () => Append(onlyHeld));
+
+    private static bool IsPending(PartitionAppend part, bool onlyHeld) => part.Error == ErrorCode.None && (!onlyHeld || part.IsHeld);
 
     private static bool IsHeld(PartitionAppend part) => part.IsHeld && part.Error == ErrorCode.None;
 

@@ -169,7 +169,9 @@ public sealed class LocalMoves
 
         // The source directory's count decreases when the old files are deleted.
         move.To.PartitionCount -= result.Log is null ? 1 : 0;
-        if (!result.IsStopped && EndMove(move, result.Log))
+        var hasMoved = !result.IsStopped && EndMove(move, result.Log);
+        ReplicaSwitch.EndMove(move.Source);
+        if (hasMoved)
         {
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var old = move.Source;

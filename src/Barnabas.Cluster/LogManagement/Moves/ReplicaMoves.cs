@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
@@ -15,6 +14,9 @@ public sealed record ReplicaMovesDependencies
 {
     /// <summary>The background loop that copies. Its turns must be short, because it shares the pool's threads.</summary>
     public required Loop Loop { get; init; }
+
+    /// <summary>The loops on which Produce requests post their appends.</summary>
+    public required IReadOnlyList<Loop> RequestLoops { get; init; }
 
     /// <summary>Returns the current <c>replica.alter.log.dirs.io.max.bytes.per.second</c>.</summary>
     public Func<long> BytesPerSecond { get; init; } = () => long.MaxValue;
@@ -44,6 +46,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private const int MaxPauseUs = 100_000;
 
     private readonly List<ReplicaMove> _moves = [];
+    private readonly MoveFreezes _freezes = new(dependencies.Loop, dependencies.RequestLoops);
     private double _debtBytes;
     private long _debtUs;
     private bool _isStopped;
@@ -74,6 +77,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             new ActionTask(() =>
             {
                 _isStopped = true;
+                _freezes.Stop();
                 foreach (var move in _moves)
                 {
                     // The next startup compares leader epochs, which do not show a truncation within one epoch, as that of a mirror topic.
@@ -93,7 +97,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
     private void Step(ReplicaMove move)
     {
-        if (move.IsCancelled || move.Source.Failure is not null || !move.To.IsOnline)
+        if (!move.CanContinue)
         {
             Abort(move);
             return;
@@ -109,6 +113,11 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         if (move.Copy is null && !TryOnDestination(move, () => Open(move, move.Source.View)))
         {
             Abort(move);
+            return;
+        }
+
+        if (_freezes.TryPause(() => Post(() => Step(move))))
+        {
             return;
         }
 
@@ -169,26 +178,27 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 if (error != ErrorCode.None)
                 {
                     ReportFailure(move, $"the controller responded with {error}");
-                }
-
-                if (error != ErrorCode.None || move.IsCancelled)
-                {
                     Abort(move);
                     return;
                 }
 
                 move.Stage = MoveStage.Freezing;
-                move.Source.Shard.Loop.Post(
-                    new ActionTask(() =>
-                    {
-                        // A replica that is already offline, or whose final writes fail, may be incomplete.
-                        var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
-                        move.Source.Retire(moves);
-                        var isComplete = ReferenceEquals(move.Source.Failure, moves);
-                        Post(() => StoreLogStart(move, isComplete));
-                    })
-                );
+                _freezes.Freeze(move, () => PrepareFreeze(move), isComplete => Post(() => StoreLogStart(move, isComplete)));
             }));
+    }
+
+    // Copies what has arrived while the move waited, so that producers do not wait for it. Returns false after aborting the move.
+    private bool PrepareFreeze(ReplicaMove move)
+    {
+        var view = move.Source.View;
+        var isClose = view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) <= dependencies.ChunkBytes;
+        if (move.CanContinue && (isClose || (TryCopyAll(move, view) && TryOnDestination(move, move.Copy.Flush))))
+        {
+            return true;
+        }
+
+        Abort(move);
+        return false;
     }
 
     // Operators move replicas to free a disk, so a full source must not discard the copy.
@@ -226,15 +236,11 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private void Finish(ReplicaMove move, bool canComplete)
     {
         var last = move.Source.View;
-        var bytes = 0;
-        do
+        if (!canComplete || !TryCopyAll(move, last))
         {
-            if (!canComplete || !TryCopy(move, last, out bytes))
-            {
-                Abort(move);
-                return;
-            }
-        } while (bytes > 0);
+            Abort(move);
+            return;
+        }
 
         // A copy from before the restart may have records that the source has compacted since.
         var firstDirtyOffset = move.Leftover is null ? last.FirstDirtyOffset : -1;
@@ -254,6 +260,19 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
 
         End(move, new MoveResult(log, null));
+    }
+
+    private bool TryCopyAll(ReplicaMove move, LogView source)
+    {
+        while (TryCopy(move, source, out var bytes))
+        {
+            if (bytes == 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     // Copies one chunk of a view. Returns false if the move cannot continue.

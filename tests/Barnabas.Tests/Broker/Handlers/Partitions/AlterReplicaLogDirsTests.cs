@@ -74,15 +74,43 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             {
                 Assert.True(watch.Elapsed < TimeSpan.FromSeconds(60), "the partition did not move");
                 var value = $"{sent.Count}";
-                if (client.Produce("t", 0, PartitionServer.Batch(value)).ErrorCode is ErrorCode.None)
-                {
-                    sent.Add(value);
-                }
+                Assert.Equal(ErrorCode.None, client.Produce("t", 0, PartitionServer.Batch(value)).ErrorCode);
+                sent.Add(value);
             }
         }
 
         Polling.Until(() => Metadata("t").ErrorCode == ErrorCode.None);
         Assert.Equal(sent, Read("t"));
+    }
+
+    [Fact]
+    public async Task Pipelined_batches_succeed_in_order_during_moves()
+    {
+        const int InFlight = 5;
+        _node.CreateTopic("t");
+        using var client = _node.Connect();
+        var moves = Task.Run(() =>
+        {
+            var (from, to) = GetSourceAndTarget();
+            for (var round = 0; round < 20; round++, (from, to) = (to, from))
+            {
+                Move(to, "t", 2, 0);
+                Polling.Until(() => ListPartitions(to).Contains("t-0") && !ListPartitions(from).Contains("t-0"));
+            }
+        });
+        var sent = 0;
+        for (var received = 0; !moves.IsCompleted; received++)
+        {
+            while (sent < received + InFlight)
+            {
+                client.SendMessage(PartitionServer.Produce(acks: -1, (0, CreateIdempotentBatch(sent++))), 9);
+            }
+
+            var result = client.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0];
+            Assert.Equal((ErrorCode.None, received), (result.ErrorCode, result.BaseOffset));
+        }
+
+        await moves;
     }
 
     [Fact]

@@ -76,6 +76,8 @@ internal sealed class MovesFixture : IDisposable
     /// <summary>The directory assignments that were reported outside of a move.</summary>
     public List<ReplicaAssignment> ReportedAssignments { get; } = [];
 
+    public List<Loop> RequestLoops { get; } = [];
+
     public List<string> Reports { get; } = [];
 
     /// <summary>Whether changes arrive as snapshots instead of records.</summary>
@@ -260,6 +262,7 @@ internal sealed class MovesFixture : IDisposable
             new ReplicaMovesDependencies
             {
                 Loop = new Loop("moves", Host, Host, maxTasksPerTurn: 1),
+                RequestLoops = RequestLoops,
                 BytesPerSecond = () => BytesPerSecond,
                 Assign = (assignment, done) =>
                 {
@@ -404,9 +407,10 @@ internal sealed class MovesFixture : IDisposable
 
     private void Decide(ReplicaAssignment assignment, Action<ErrorCode> response, ErrorCode error)
     {
-        if (error == ErrorCode.None && _image.Topics.Find(assignment.TopicId) is not null)
+        if (error == ErrorCode.None && _image.Topics.Find(assignment.TopicId) is { } topic)
         {
-            Publish(Records.Change(assignment.TopicId, assignment.Partition, change => change.Directories = [assignment.DirectoryId]));
+            var others = topic.Partitions[assignment.Partition].Directories.Skip(1);
+            Publish(Records.Change(topic.Id, assignment.Partition, change => change.Directories = [assignment.DirectoryId, .. others]));
         }
 
         response(error);

@@ -1,0 +1,284 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Messages;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Cluster.Metadata;
+using Produced = Barnabas.Tests.Cluster.Partitions.ReplicaFixture.Produced;
+
+namespace Barnabas.Tests.Cluster.LogManagement.Moves;
+
+/// <summary>Tests the appends that wait for a follower while a move or a rewind replaces their leader.</summary>
+public sealed class ReplicaSwitchTests : IDisposable
+{
+    private const int TimeoutMs = 2 * ReplicaSwitch.MaxDurationMs;
+    private readonly MovesFixture _fixture = new();
+    private readonly Uuid _topic;
+
+    public ReplicaSwitchTests()
+    {
+        _fixture.Config = _fixture.Config with { MinInsyncReplicas = 2 };
+        _topic = _fixture.CreateTopic("t");
+        Change(change =>
+        {
+            change.Replicas = [1, 2];
+            change.Isr = [1, 2];
+            change.Directories = [_fixture.A.Id, new Uuid(2, 2)];
+        });
+    }
+
+    private Replica Leader => _fixture.Find()!;
+
+    public void Dispose() => _fixture.Dispose();
+
+    [Fact]
+    public void Appends_are_acknowledged_as_the_follower_fetches_them_after_two_moves()
+    {
+        List<Produced> appends = [Append(), Append()];
+        Move(_fixture.B);
+        appends.Add(Append());
+        Move(_fixture.A);
+        for (var end = 0; end <= appends.Count; end++)
+        {
+            Fetch(end);
+            Assert.All(appends, append => Assert.Equal(append.Offset < end ? ErrorCode.None : null, append.Result));
+        }
+    }
+
+    [Fact]
+    public void Request_that_has_not_seen_the_switch_is_appended_first()
+    {
+        var requests = BeginSwitch();
+        var append = Append(pumps: false);
+        requests.Pump();
+        _fixture.Pump();
+        Assert.Same(_fixture.B.Health, Leader.Shard.Health);
+        Fetch(1);
+        Assert.Equal(ErrorCode.None, append.Result);
+    }
+
+    [Fact]
+    public void Append_fails_if_the_new_replica_loses_the_leadership()
+    {
+        var append = Append();
+        Move(_fixture.B);
+        Change(change => change.Leader = 2);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, append.Result);
+    }
+
+    [Fact]
+    public void Append_fails_if_the_ISR_of_the_new_replica_becomes_too_small()
+    {
+        var append = Append();
+        Move(_fixture.B);
+        Change(change => change.Isr = [1]);
+        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, append.Result);
+    }
+
+    [Fact]
+    public void Append_keeps_its_timeout()
+    {
+        var append = Append();
+        Move(_fixture.B);
+        _fixture.Advance(TimeoutMs);
+        Assert.Equal(ErrorCode.RequestTimedOut, append.Result);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Append_fails_if_no_replica_follows(bool isDeleted)
+    {
+        var append = Append();
+        var old = Leader;
+        var requests = BeginSwitch();
+        if (isDeleted)
+        {
+            _fixture.DeleteTopic(_topic);
+            _fixture.Pump();
+        }
+        else
+        {
+            _fixture.StopMoves();
+        }
+
+        requests.Pump();
+        _fixture.Pump();
+        Assert.Equal(old.Failure!.Error, append.Result);
+        var part = new PartitionAppend { Replica = old };
+        Assert.Null(part.FollowSwitches());
+        Assert.Equal(old.Failure.Error, part.Error);
+    }
+
+    [Fact]
+    public void Requests_do_not_wait_forever_for_a_stalled_move()
+    {
+        BeginSwitch();
+        var resumed = 0;
+        Leader.Switch!.WhenEnded(Leader.Shard.Loop, () => resumed++);
+        _fixture.Advance(ReplicaSwitch.MaxDurationMs - 1_000);
+        Assert.Equal(0, resumed);
+        _fixture.Advance(1_000);
+        Assert.Equal(1, resumed);
+        Leader.Switch.WhenEnded(Leader.Shard.Loop, () => resumed++);
+        _fixture.Pump();
+        Assert.Equal(2, resumed);
+    }
+
+    [Fact]
+    public void Transaction_is_verified_again_for_the_new_replica()
+    {
+        var part = new PartitionAppend { Replica = Leader, Check = TransactionCheck.Passed };
+        Move(_fixture.B);
+        Assert.Null(part.FollowSwitches());
+        Assert.Equal((Leader, TransactionCheck.Required), (part.Replica, part.Check));
+    }
+
+    [Fact]
+    public void Full_disk_fails_only_the_append_that_was_not_written()
+    {
+        var written = Append();
+        _fixture.Disk.Before = (call, _) =>
+        {
+            if (call == "write")
+            {
+                _fixture.Disk.Before = null;
+                throw new DiskFullException("no space", 28);
+            }
+        };
+        Assert.Equal(ErrorCode.KafkaStorageError, Append().Result);
+        Assert.Null(written.Result);
+        Fetch(1);
+        Assert.Equal((ErrorCode.None, 1), (written.Result, Leader.View.LogEndOffset));
+    }
+
+    [Fact]
+    public void Append_that_was_written_earlier_in_the_turn_survives_a_full_disk()
+    {
+        var old = Leader;
+        var written = Append(pumps: false);
+        MovesFixture.OnShard(old, () =>
+        {
+            old.PublishStaged();
+            old.TryRun(() => throw new DiskFullException("no space", 28));
+        });
+        _fixture.Pump();
+        Assert.Null(written.Result);
+        Fetch(1);
+        Assert.Equal(ErrorCode.None, written.Result);
+
+        var late = new PartitionAppend { Replica = old };
+        Assert.Null(late.FollowSwitches());
+        Assert.Equal(ErrorCode.KafkaStorageError, late.Error);
+    }
+
+    [Fact]
+    public void Replicas_switch_one_at_a_time()
+    {
+        _fixture.CreateTopic("u", id: 8);
+        Replica[] sources = [Leader, _fixture.Find("u")!];
+        _fixture.WithholdsResponses = true;
+        _fixture.RequestMove(_fixture.B);
+        _fixture.RequestMove(_fixture.A, "u");
+        _fixture.Pump();
+        _fixture.Respond();
+        _fixture.StepUntil(() => sources.All(source => source.Switch is not null));
+        Assert.Single(sources, source => source.Switch!.HasEnded);
+        _fixture.Pump();
+        Assert.Empty(_fixture.InProgress);
+    }
+
+    [Fact]
+    public void Other_moves_pause_during_a_switch()
+    {
+        _fixture.CreateTopic("u", id: 8);
+        _fixture.Fill(1, "u");
+        var requests = BeginSwitch();
+        _fixture.RequestMove(_fixture.A, "u");
+        _fixture.Pump();
+        Assert.Equal(0, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.LogEndOffset);
+        while (requests.Step())
+        {
+            _fixture.Pump();
+        }
+
+        Assert.Same(_fixture.A.Health, _fixture.Find("u")!.Shard.Health);
+    }
+
+    [Fact]
+    public void Copy_catches_up_before_producers_wait()
+    {
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Fill(10);
+        _fixture.Respond();
+        _fixture.StepUntil(() => move.Source.Switch is not null);
+        Assert.Equal(10, move.View!.LogEndOffset);
+    }
+
+    [Fact]
+    public void Append_survives_a_repeated_rewind_that_aborts_a_move()
+    {
+        var append = Append();
+        var old = Leader;
+        var requests = BeginSwitch();
+        _fixture.Disk.Before = (_, path) =>
+        {
+            if (path.StartsWith(_fixture.At("a"), StringComparison.Ordinal) && path.EndsWith(".log", StringComparison.Ordinal))
+            {
+                throw new DiskFullException("no space", 28);
+            }
+        };
+        Append();
+        requests.Pump();
+        _fixture.Pump();
+        Assert.Same(old, Leader);
+        Assert.Empty(_fixture.InProgress);
+        _fixture.Disk.Before = null;
+        _fixture.Advance(2_000);
+        Fetch(1);
+        Assert.Equal(ErrorCode.None, append.Result);
+    }
+
+    // The move continues when the returned host runs its request loop.
+    private PumpHost BeginSwitch()
+    {
+        var requests = new PumpHost();
+        _fixture.RequestLoops.Add(new Loop("requests", requests, requests));
+        _fixture.RequestMove(_fixture.B);
+        _fixture.Pump();
+        Assert.NotNull(Leader.Switch);
+        return requests;
+    }
+
+    private Produced Append(bool pumps = true)
+    {
+        var append = new Produced(Leader, committed: true, TimeoutMs);
+        Leader.Shard.Loop.Post(append.Task);
+        if (pumps)
+        {
+            _fixture.Pump();
+        }
+
+        return append;
+    }
+
+    private void Move(ReplicaDirectory to)
+    {
+        _fixture.RequestMove(to);
+        _fixture.Advance(1);
+        Assert.Same(to.Health, Leader.Shard.Health);
+    }
+
+    private void Fetch(long offset)
+    {
+        MovesFixture.OnShard(Leader, () => Leader.Followers.OnFetch(2, Leader.State.LeaderEpoch, offset, -1, 0, -1));
+        _fixture.Pump();
+    }
+
+    private void Change(Action<PartitionChangeRecord> change)
+    {
+        _fixture.Publish(Records.Change(_topic, 0, change));
+        _fixture.Pump();
+    }
+}
