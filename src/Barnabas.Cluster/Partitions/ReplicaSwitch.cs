@@ -35,7 +35,7 @@ public sealed class ReplicaSwitch
     /// <summary>Whether a rewind will end the switch.</summary>
     internal bool AwaitsRewind { get; set; }
 
-    /// <summary>Runs an action on a loop once the switch has ended. Thread-safe.</summary>
+    /// <summary>Runs an action on a loop once the switch or its move has ended. Thread-safe.</summary>
     public void WhenEnded(Loop loop, Action resume) =>
         _replica.Shard.Loop.Post(
             new ActionTask(() =>
@@ -52,7 +52,7 @@ public sealed class ReplicaSwitch
     internal static void End(Replica replica, Replica? successor) =>
         replica.Shard.Loop.Post(new ActionTask(() => replica.Switch?.End(successor)));
 
-    /// <summary>Ends the switch of a move after which no replica has followed. Thread-safe.</summary>
+    /// <summary>Ends a move's switch, unless it awaits a rewind. Only parked appends wait for that. Thread-safe.</summary>
     internal static void EndMove(Replica source) =>
         source.Shard.Loop.Post(
             new ActionTask(() =>
@@ -61,6 +61,8 @@ public sealed class ReplicaSwitch
                 {
                     current.End(null);
                 }
+
+                source.Switch?.ResumeAll();
             })
         );
 

@@ -210,7 +210,9 @@ public sealed class LocalMoves
     private bool EndMove(ReplicaMove move, PartitionLog? log)
     {
         var old = move.Source;
-        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition) != old)
+
+        // A rewind replaces the replica but keeps its log.
+        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition)?.Log != old.Log)
         {
             // The topic was deleted during the move.
             log?.Abandon();

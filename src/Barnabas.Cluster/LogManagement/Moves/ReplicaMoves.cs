@@ -45,6 +45,9 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private const int RetryUs = 500_000;
     private const int MaxPauseUs = 100_000;
 
+    // A busy partition can fall behind during every flush of its copy.
+    private const int MaxCatchUps = 3;
+
     private readonly List<ReplicaMove> _moves = [];
     private readonly MoveFreezes _freezes = new(dependencies.Loop, dependencies.RequestLoops);
     private double _debtBytes;
@@ -141,7 +144,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             // The view is outdated, or the source log ends with offsets that no batch covers, so that the copy must wait for an append.
             Schedule(RetryUs, () => Step(move));
         }
-        else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > dependencies.ChunkBytes)
+        else if (IsBehind(move, view))
         {
             Schedule(0, () => Step(move));
         }
@@ -170,6 +173,12 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return;
         }
 
+        if (move.HasAssigned)
+        {
+            Freeze(move);
+            return;
+        }
+
         move.Stage = MoveStage.Assigning;
         move.HasAssigned = true;
         var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
@@ -182,24 +191,38 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                     return;
                 }
 
-                move.Stage = MoveStage.Freezing;
-                _freezes.Freeze(move, () => PrepareFreeze(move), isComplete => Post(() => StoreLogStart(move, isComplete)));
+                Freeze(move);
             }));
     }
 
-    // Copies what has arrived while the move waited, so that producers do not wait for it. Returns false after aborting the move.
+    private void Freeze(ReplicaMove move)
+    {
+        move.Stage = MoveStage.Freezing;
+        _freezes.Freeze(move, () => PrepareFreeze(move), isComplete => Post(() => StoreLogStart(move, isComplete)));
+    }
+
+    // Returns false if the move is aborted, or must first copy what has arrived while it waited, so that producers do not wait for that.
     private bool PrepareFreeze(ReplicaMove move)
     {
         var view = move.Source.View;
-        var isClose = view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) <= dependencies.ChunkBytes;
-        if (move.CanContinue && (isClose || (TryCopyAll(move, view) && TryOnDestination(move, move.Copy.Flush))))
+        if (!move.CanContinue || !TryOnDestination(move, () => move.Copy!.Follow(view, dependencies.Loop.NowWallMs)))
         {
-            return true;
+            Abort(move);
+            return false;
         }
 
-        Abort(move);
-        return false;
+        if (IsBehind(move, view) && move.CatchUps++ < MaxCatchUps)
+        {
+            move.Stage = MoveStage.Copying;
+            Post(() => Step(move));
+            return false;
+        }
+
+        return true;
     }
+
+    private bool IsBehind(ReplicaMove move, LogView source) =>
+        source.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > dependencies.ChunkBytes;
 
     // Operators move replicas to free a disk, so a full source must not discard the copy.
     private void MarkSource(ReplicaMove move)

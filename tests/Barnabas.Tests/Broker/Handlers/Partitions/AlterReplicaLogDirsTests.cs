@@ -67,10 +67,10 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         using var client = _node.Connect();
         for (var round = 0; round < 6; round++)
         {
-            var (_, to) = GetSourceAndTarget();
+            var (from, to) = GetSourceAndTarget();
             Move(to, "t", 2, 0);
             var watch = Stopwatch.StartNew();
-            while (!ListPartitions(to).Contains("t-0"))
+            while (!ListPartitions(to).Contains("t-0") || ListPartitions(from).Contains("t-0"))
             {
                 Assert.True(watch.Elapsed < TimeSpan.FromSeconds(60), "the partition did not move");
                 var value = $"{sent.Count}";

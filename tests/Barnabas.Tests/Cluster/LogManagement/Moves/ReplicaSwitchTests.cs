@@ -3,6 +3,8 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Copying;
+using Barnabas.Log.Directories;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Cluster.Metadata;
@@ -213,7 +215,7 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.Fill(10);
         _fixture.Respond();
         _fixture.StepUntil(() => move.Source.Switch is not null);
-        Assert.Equal(10, move.View!.LogEndOffset);
+        Assert.InRange(Leader.View.SizeBytes - move.View!.SizeBytes, 0, LogCopy.DefaultChunkBytes);
     }
 
     [Fact]
@@ -238,6 +240,20 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.Advance(2_000);
         Fetch(1);
         Assert.Equal(ErrorCode.None, append.Result);
+    }
+
+    [Fact]
+    public void Move_whose_source_was_rewound_restores_that_source()
+    {
+        var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
+        MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
+        _fixture.Pump();
+        Assert.NotSame(old, Leader);
+        _fixture.ReportedAssignments.Clear();
+        _fixture.Respond();
+        _fixture.Advance(1);
+        Assert.False(File.Exists(Path.Join(Leader.Log.DirectoryPath, MoveMarker.FileName)));
+        Assert.Equal([_fixture.A.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
     }
 
     // The move continues when the returned host runs its request loop.
