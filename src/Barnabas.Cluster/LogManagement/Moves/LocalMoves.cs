@@ -212,7 +212,7 @@ public sealed class LocalMoves
         var old = move.Source;
 
         // A rewind replaces the replica but keeps its log.
-        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition)?.Log != old.Log)
+        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition) is not { } current || current.Log != old.Log)
         {
             // The topic was deleted during the move.
             log?.Abandon();
@@ -234,18 +234,18 @@ public sealed class LocalMoves
             _disposal.Keep(move.From, old.Log);
             if (move.HasAssigned)
             {
-                RestoreSource(move);
+                RestoreSource(move, current);
             }
         }
 
         return false;
     }
 
-    private void RestoreSource(ReplicaMove move)
+    private void RestoreSource(ReplicaMove move, Replica current)
     {
         if (move.Source.Log.HasFailedPermanently)
         {
-            _replicas.ReportOffline(move.Source);
+            _replicas.ReportOffline(current);
             return;
         }
 

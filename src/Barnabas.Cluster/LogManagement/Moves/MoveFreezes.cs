@@ -10,11 +10,11 @@ namespace Barnabas.Cluster.LogManagement.Moves;
 /// </summary>
 internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
 {
-    private readonly Queue<(ReplicaMove Move, Func<bool> Prepare, Action<bool> Frozen)> _waitingFreezes = new();
+    private readonly Queue<Action> _waitingFreezes = new();
     private readonly Queue<Action> _pausedSteps = new();
     private bool _isFreezing;
 
-    /// <summary>Returns false if no replica is frozen. Otherwise, <paramref name="resume"/> runs after the last freeze.</summary>
+    /// <summary>Returns false if no move is about to finish. Otherwise, <paramref name="resume"/> runs after the last freeze.</summary>
     public bool TryPause(Action resume)
     {
         if (_isFreezing)
@@ -25,42 +25,29 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
         return _isFreezing;
     }
 
-    /// <summary>Freezes the source of a move.</summary>
-    /// <param name="move">The move.</param>
-    /// <param name="prepare">Runs when the move is next, and returns false to skip it.</param>
-    /// <param name="frozen">Runs on the source's shard, and receives whether its log is complete.</param>
-    public void Freeze(ReplicaMove move, Func<bool> prepare, Action<bool> frozen)
+    /// <summary>Runs an action when its move is next. The move then calls <see cref="Freeze"/> or <see cref="Continue"/>.</summary>
+    public void Enqueue(Action begin)
     {
-        _waitingFreezes.Enqueue((move, prepare, frozen));
+        _waitingFreezes.Enqueue(begin);
         if (!_isFreezing)
         {
             Continue();
         }
     }
 
-    /// <summary>Discards the freezes that have not begun.</summary>
-    public void Stop() => _waitingFreezes.Clear();
-
-    private void Continue()
+    /// <summary>Starts the next enqueued move, or resumes the paused ones.</summary>
+    public void Continue()
     {
-        while (_waitingFreezes.TryDequeue(out var next))
-        {
-            if (next.Prepare())
-            {
-                _isFreezing = true;
-                Begin(next.Move, next.Frozen);
-                return;
-            }
-        }
-
-        _isFreezing = false;
-        while (_pausedSteps.TryDequeue(out var resume))
+        _isFreezing = _waitingFreezes.TryDequeue(out var begin);
+        begin?.Invoke();
+        while (!_isFreezing && _pausedSteps.TryDequeue(out var resume))
         {
             resume();
         }
     }
 
-    private void Begin(ReplicaMove move, Action<bool> frozen)
+    /// <summary>Freezes a move's source. <paramref name="frozen"/> runs on its shard, and receives whether its log is complete.</summary>
+    public void Freeze(ReplicaMove move, Action<bool> frozen)
     {
         var shard = move.Source.Shard.Loop;
         shard.Post(

@@ -48,9 +48,6 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>Whether the controller may have been notified of the new directory.</summary>
     public bool HasAssigned { get; internal set; }
 
-    /// <summary>How often the future log has fallen behind while the move waited for its freeze.</summary>
-    internal int CatchUps { get; set; }
-
     internal bool CanContinue => !IsCancelled && source.Failure is null && to.IsOnline;
 
     /// <summary>Whether the source had no space for its marker at the last attempt.</summary>

@@ -45,9 +45,6 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private const int RetryUs = 500_000;
     private const int MaxPauseUs = 100_000;
 
-    // A busy partition can fall behind during every flush of its copy.
-    private const int MaxCatchUps = 3;
-
     private readonly List<ReplicaMove> _moves = [];
     private readonly MoveFreezes _freezes = new(dependencies.Loop, dependencies.RequestLoops);
     private double _debtBytes;
@@ -80,7 +77,6 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             new ActionTask(() =>
             {
                 _isStopped = true;
-                _freezes.Stop();
                 foreach (var move in _moves)
                 {
                     // The next startup compares leader epochs, which do not show a truncation within one epoch, as that of a mirror topic.
@@ -173,12 +169,6 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return;
         }
 
-        if (move.HasAssigned)
-        {
-            Freeze(move);
-            return;
-        }
-
         move.Stage = MoveStage.Assigning;
         move.HasAssigned = true;
         var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
@@ -191,34 +181,38 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                     return;
                 }
 
-                Freeze(move);
+                move.Stage = MoveStage.Freezing;
+                _freezes.Enqueue(() => Post(() => CatchUp(move, move.Source.View.LogEndOffset)));
             }));
     }
 
-    private void Freeze(ReplicaMove move)
-    {
-        move.Stage = MoveStage.Freezing;
-        _freezes.Freeze(move, () => PrepareFreeze(move), isComplete => Post(() => StoreLogStart(move, isComplete)));
-    }
-
-    // Returns false if the move is aborted, or must first copy what has arrived while it waited, so that producers do not wait for that.
-    private bool PrepareFreeze(ReplicaMove move)
+    // Copies what has arrived while the move waited, so that producers do not wait for that. The metadata already names the
+    // destination, so this must end soon: the end offset is fixed, and the throttle does not delay it.
+    private void CatchUp(ReplicaMove move, long endOffset, bool hasCopied = false)
     {
         var view = move.Source.View;
-        if (!move.CanContinue || !TryOnDestination(move, () => move.Copy!.Follow(view, dependencies.Loop.NowWallMs)))
+        var copy = move.Copy!;
+        var bytes = 0;
+        var canContinue = move.CanContinue && TryOnDestination(move, () => copy.Follow(view, dependencies.Loop.NowWallMs));
+        if (canContinue && copy.Log.LogEndOffset < endOffset && IsBehind(move, view))
+        {
+            canContinue = TryCopy(move, view, out bytes);
+            _debtBytes += bytes;
+        }
+
+        if (!canContinue || (bytes == 0 && hasCopied && !TryOnDestination(move, copy.Flush)))
         {
             Abort(move);
-            return false;
+            _freezes.Continue();
         }
-
-        if (IsBehind(move, view) && move.CatchUps++ < MaxCatchUps)
+        else if (bytes > 0)
         {
-            move.Stage = MoveStage.Copying;
-            Post(() => Step(move));
-            return false;
+            Post(() => CatchUp(move, endOffset, hasCopied: true));
         }
-
-        return true;
+        else
+        {
+            _freezes.Freeze(move, isComplete => Post(() => StoreLogStart(move, isComplete)));
+        }
     }
 
     private bool IsBehind(ReplicaMove move, LogView source) =>

@@ -209,10 +209,11 @@ public sealed class ReplicaSwitchTests : IDisposable
     }
 
     [Fact]
-    public void Copy_catches_up_before_producers_wait()
+    public void Assigned_copy_catches_up_despite_the_throttle_before_producers_wait()
     {
         var move = _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Fill(10);
+        _fixture.BytesPerSecond = 1;
         _fixture.Respond();
         _fixture.StepUntil(() => move.Source.Switch is not null);
         Assert.InRange(Leader.View.SizeBytes - move.View!.SizeBytes, 0, LogCopy.DefaultChunkBytes);
@@ -254,6 +255,19 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.Advance(1);
         Assert.False(File.Exists(Path.Join(Leader.Log.DirectoryPath, MoveMarker.FileName)));
         Assert.Equal([_fixture.A.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
+    }
+
+    [Fact]
+    public void Move_that_is_cancelled_while_it_catches_up_does_not_block_later_moves()
+    {
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Fill(10);
+        _fixture.Respond();
+        _fixture.StepUntil(() => move.View!.LogEndOffset > 0);
+        move.Cancel();
+        _fixture.Advance(1);
+        Assert.Null(move.Source.Switch);
+        Move(_fixture.B);
     }
 
     // The move continues when the returned host runs its request loop.
