@@ -26,7 +26,7 @@ public sealed class BlockedPoolTests
             WrittenRecords.Write(broker.Value.Port, "t", 0, i.ToString());
         }
 
-        using var release = new ManualResetEventSlim();
+        var release = new ManualResetEventSlim(); // Not disposed, because other threads can still wait after the test.
         using var consumer = new Synchronous<Consumer<byte[], string>>(
             Task.FromResult(new Consumer<byte[], string>(new(BrokersFixture.CreateSettings(broker.Value.Port)), Reader.Member("g")))
         );

@@ -93,7 +93,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         await using var consumer = Consumers.Create(proxy.Port, configure: options => options.MaxMetadataAgeMs = 100);
         consumer.Assign(new TopicPartition(topic, 0));
         await consumer.TakeAsync(2);
-        using var gate = new ManualResetEventSlim();
+        var gate = new ManualResetEventSlim(); // Not disposed, because other threads can still wait after the test.
         var isHeld = false;
         proxy.Intercept = exchange =>
         {

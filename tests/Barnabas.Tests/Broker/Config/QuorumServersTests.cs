@@ -45,7 +45,7 @@ public sealed class QuorumServersTests
     [Fact]
     public void Unresponsive_resolver_does_not_block_startup()
     {
-        using var never = new ManualResetEventSlim();
+        var never = new ManualResetEventSlim(); // Not disposed, because other threads can still wait after the test.
         var silent = new HostResolver
         {
             TimeoutMs = 50,

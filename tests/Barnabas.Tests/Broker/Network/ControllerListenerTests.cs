@@ -52,7 +52,7 @@ public sealed class ControllerListenerTests
         await node.Stop();
 
         // The node cannot win the election until it has stored its vote.
-        using var mayVote = new ManualResetEventSlim();
+        var mayVote = new ManualResetEventSlim(); // Not disposed, because other threads can still wait after the test.
         node.Disk = new FaultyDisk(new FileDisk())
         {
             Before = (call, path) =>

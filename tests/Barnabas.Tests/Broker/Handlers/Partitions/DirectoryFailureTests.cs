@@ -236,7 +236,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         });
 
         // From now on, the writes hang.
-        using var release = new ManualResetEventSlim();
+        var release = new ManualResetEventSlim(); // Not disposed, because other threads can still wait after the test.
         var before = Writes();
         _disk.Before = (call, path) =>
         {
