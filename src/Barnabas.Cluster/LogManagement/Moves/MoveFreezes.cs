@@ -49,17 +49,29 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
     /// <summary>Freezes a move's source. <paramref name="frozen"/> runs on its shard, and receives whether its log is complete.</summary>
     public void Freeze(ReplicaMove move, Action<bool> frozen)
     {
+        // The switch's own timeout runs on the shard, which a hanging write blocks. That must not keep the other moves paused.
+        var isReleased = false;
+        loop.Timers.Set(new ActionTimer(Release), loop.DueIn(ReplicaSwitch.MaxDurationMs));
         var shard = move.Source.Shard.Loop;
         shard.Post(
             new ActionTask(() =>
             {
                 // The requests that have waited for this switch resume before the next one begins.
-                move.Source.BeginSwitch().WhenEnded(shard, () => AfterRequests(loop, Continue));
+                move.Source.BeginSwitch().WhenEnded(shard, () => AfterRequests(loop, Release));
 
                 // A request that has not seen the switch posts its appends before its loop runs another task.
                 AfterRequests(shard, () => frozen(Retire(move)));
             })
         );
+
+        void Release()
+        {
+            if (!isReleased)
+            {
+                isReleased = true;
+                Continue();
+            }
+        }
     }
 
     // Runs an action on the target after each request loop has run its current tasks. Thread-safe.

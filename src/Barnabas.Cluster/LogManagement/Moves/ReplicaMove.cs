@@ -14,7 +14,7 @@ internal enum MoveStage
     /// <summary>The future log has nearly caught up, and the new directory is being reported to the controller.</summary>
     Assigning,
 
-    /// <summary>The replica is being taken offline to copy the remainder.</summary>
+    /// <summary>The move waits for earlier ones, catches up, and takes the replica offline to copy the remainder.</summary>
     Freezing,
 
     /// <summary>The move has completed or was aborted.</summary>

@@ -21,7 +21,7 @@ public sealed record ReplicaMovesDependencies
     /// <summary>Returns the current <c>replica.alter.log.dirs.io.max.bytes.per.second</c>.</summary>
     public Func<long> BytesPerSecond { get; init; } = () => long.MaxValue;
 
-    /// <summary>The bytes that one step copies. A replica goes offline for the rest of its move when no more than this remains.</summary>
+    /// <summary>The bytes that one step copies. A copy has caught up when no more than this remains.</summary>
     public int ChunkBytes { get; init; } = LogCopy.DefaultChunkBytes;
 
     /// <summary>Reports a replica's new directory to the controller, and invokes the callback with the result. Thread-safe.</summary>
@@ -182,37 +182,63 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 }
 
                 move.Stage = MoveStage.Freezing;
-                _freezes.Enqueue(() => Post(() => CatchUp(move, move.Source.View.LogEndOffset)));
+                _freezes.Enqueue(() => Post(() => CatchUp(move, long.MaxValue)));
             }));
     }
 
     // Copies what has arrived while the move waited, so that producers do not wait for that. The metadata already names the
-    // destination, so this must end soon: the end offset is fixed, and the throttle does not delay it.
-    private void CatchUp(ReplicaMove move, long endOffset, bool hasCopied = false)
+    // destination, so this must end soon: the throttle does not apply, and each pass has at most half the records of the last.
+    private void CatchUp(ReplicaMove move, long maxLag)
     {
         var view = move.Source.View;
-        var copy = move.Copy!;
-        var bytes = 0;
-        var canContinue = move.CanContinue && TryOnDestination(move, () => copy.Follow(view, dependencies.Loop.NowWallMs));
-        if (canContinue && copy.Log.LogEndOffset < endOffset && IsBehind(move, view))
+        if (!move.CanContinue || !TryOnDestination(move, () => move.Copy!.Follow(view, dependencies.Loop.NowWallMs)))
         {
-            canContinue = TryCopy(move, view, out bytes);
-            _debtBytes += bytes;
+            AbortCatchUp(move);
         }
-
-        if (!canContinue || (bytes == 0 && hasCopied && !TryOnDestination(move, copy.Flush)))
+        else if (view.LogEndOffset - move.Copy!.Log.LogEndOffset is var lag && lag <= maxLag && IsBehind(move, view))
         {
-            Abort(move);
-            _freezes.Continue();
-        }
-        else if (bytes > 0)
-        {
-            Post(() => CatchUp(move, endOffset, hasCopied: true));
+            CopyUntil(move, view.LogEndOffset, () => CatchUp(move, lag / 2));
         }
         else
         {
             _freezes.Freeze(move, isComplete => Post(() => StoreLogStart(move, isComplete)));
         }
+    }
+
+    private void CopyUntil(ReplicaMove move, long endOffset, Action flushed)
+    {
+        var view = move.Source.View;
+        if (
+            !move.CanContinue
+            || !(move.To.Health.FreeSpace.IsAvailable || ReportFailure(move, $"{move.To.Files.Path} has too little free space"))
+            || !TryCopy(move, view, out var bytes)
+        )
+        {
+            AbortCatchUp(move);
+            return;
+        }
+
+        _debtBytes += bytes;
+
+        // An outdated view can return nothing although records remain.
+        if (move.Copy!.Log.LogEndOffset < endOffset && (bytes > 0 || view != move.Source.View))
+        {
+            Post(() => CopyUntil(move, endOffset, flushed));
+        }
+        else if (TryOnDestination(move, move.Copy.Flush))
+        {
+            Post(flushed);
+        }
+        else
+        {
+            AbortCatchUp(move);
+        }
+    }
+
+    private void AbortCatchUp(ReplicaMove move)
+    {
+        Abort(move);
+        _freezes.Continue();
     }
 
     private bool IsBehind(ReplicaMove move, LogView source) =>

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Copying;
 using Barnabas.Log.Directories;
@@ -58,6 +59,25 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.Pump();
         Assert.Same(_fixture.B.Health, Leader.Shard.Health);
         Fetch(1);
+        Assert.Equal(ErrorCode.None, append.Result);
+    }
+
+    [Fact]
+    public void Append_is_acknowledged_if_the_switch_completes_within_the_turn_that_wrote_it()
+    {
+        var requests = BeginSwitch();
+        var append = Append(pumps: false);
+        requests.Pump();
+
+        // The other loops run while the old shard is still in its turn, as they can on other threads.
+        Leader.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                _fixture.Pump();
+                Fetch(1);
+            })
+        );
+        _fixture.Pump();
         Assert.Equal(ErrorCode.None, append.Result);
     }
 
@@ -260,14 +280,104 @@ public sealed class ReplicaSwitchTests : IDisposable
     [Fact]
     public void Move_that_is_cancelled_while_it_catches_up_does_not_block_later_moves()
     {
-        var move = _fixture.MoveUntilAssigning(_fixture.B);
-        _fixture.Fill(10);
-        _fixture.Respond();
-        _fixture.StepUntil(() => move.View!.LogEndOffset > 0);
+        var move = BeginCatchUp();
         move.Cancel();
         _fixture.Advance(1);
         Assert.Null(move.Source.Switch);
         Move(_fixture.B);
+    }
+
+    [Theory]
+    [InlineData(1, true), InlineData(5, false)]
+    public void Catch_up_repeats_only_while_it_gains_on_the_producers(int recordsPerChunk, bool catchesUp)
+    {
+        var move = BeginCatchUp(records: 30);
+        for (var chunks = 0; move.Source.Switch is null; chunks++)
+        {
+            Assert.InRange(chunks, 0, 20);
+            var end = move.View!.LogEndOffset;
+            _fixture.Fill(recordsPerChunk);
+            _fixture.StepUntil(() => move.View.LogEndOffset > end || move.Source.Switch is not null);
+        }
+
+        Assert.Equal(catchesUp, Leader.View.SizeBytes - move.View!.SizeBytes <= LogCopy.DefaultChunkBytes);
+        AssertMoves((int)Leader.View.LogEndOffset);
+    }
+
+    [Fact]
+    public void Catch_up_follows_a_truncation()
+    {
+        BeginCatchUp();
+        MovesFixture.OnShard(Leader, () =>
+        {
+            Leader.Log.TruncateTo(1);
+            Leader.OnLogTruncated();
+        });
+        AssertMoves(records: 1);
+    }
+
+    [Fact]
+    public void Catch_up_does_not_use_the_disk_reserve()
+    {
+        var move = BeginCatchUp();
+        _fixture.B.Health.FreeSpace.MarkFull();
+        _fixture.Advance(1);
+        Assert.Same(move.Source, Leader);
+        Assert.Empty(_fixture.InProgress);
+        Assert.Contains("too little free space", Assert.Single(_fixture.Reports));
+    }
+
+    [Fact]
+    public void Move_can_be_cancelled_until_its_catch_up_is_flushed()
+    {
+        var move = BeginCatchUp();
+        _fixture.StepUntil(() => move.View!.LogEndOffset == Leader.View.LogEndOffset);
+        move.Cancel();
+        _fixture.Advance(1);
+        Assert.Null(move.Source.Switch);
+        Assert.Empty(_fixture.InProgress);
+    }
+
+    [Fact]
+    public void Other_moves_do_not_wait_forever_for_a_stalled_switch()
+    {
+        _fixture.CreateTopic("u", id: 8);
+        _fixture.Fill(1, "u");
+        BeginSwitch();
+        _fixture.RequestMove(_fixture.A, "u");
+        _fixture.Advance(ReplicaSwitch.MaxDurationMs);
+        Assert.Equal(1, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.LogEndOffset);
+    }
+
+    [Fact]
+    public void Append_is_not_inherited_if_another_broker_was_the_leader_during_the_switch()
+    {
+        var append = Append();
+        var old = Leader;
+        _fixture.RequestMove(_fixture.B);
+        _fixture.StepUntil(() => old.Failure is not null);
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Leader = 2), Records.Change(_topic, 0, change => change.Leader = 1));
+        _fixture.Pump();
+        Assert.NotSame(old, Leader);
+        Fetch(1);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, append.Result);
+    }
+
+    // Returns a move that has copied the first chunk of the records that arrived while it waited for the controller.
+    private ReplicaMove BeginCatchUp(int records = 10)
+    {
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Fill(records);
+        _fixture.Respond();
+        _fixture.StepUntil(() => move.View!.LogEndOffset > 0);
+        return move;
+    }
+
+    private void AssertMoves(int records)
+    {
+        _fixture.Advance(1);
+        Assert.Same(_fixture.B.Health, Leader.Shard.Health);
+        Assert.True(MovesFixture.IsComplete(Leader, records));
     }
 
     // The move continues when the returned host runs its request loop.
