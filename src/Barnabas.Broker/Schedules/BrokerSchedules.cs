@@ -100,6 +100,8 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
             TrimIntervalMs = Math.Min(MaxTrimIntervalMs, broker.Config.Logs.RetentionCheckIntervalMs),
             GetTrimDelayMs = () => Volatile.Read(ref _trimDelayMs),
             FindDestination = new DestinationCache(broker.Metadata, broker.Live).Find,
+            FindLeaderConfig = (topicId, partition) =>
+                broker.Replicas.Table.Find(topicId, partition)?.State is { IsLeader: true } state ? state.Config : null,
             Send = (destination, partition, batch, done) => producer.Write(destination.Topic, partition, batch, done),
             FindMirroredReleases = new MirroredReleases(broker.Config.NodeId, broker.Replicas.Table, _connections, replays).Find,
             AllocateProducerId = dependencies.ProducerIds.Allocate,

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Schedules.Releasing;
+using Barnabas.Log;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;
@@ -33,6 +34,9 @@ public sealed record SchedulerDependencies
 
     /// <summary>Returns the current metadata of a topic, or null if it does not exist or cannot receive released records.</summary>
     public required Func<string, ScheduleDestination?> FindDestination { get; init; }
+
+    /// <summary>Returns the configuration that a partition's leader has applied, or null if this broker is not its leader.</summary>
+    public required Func<Uuid, int, LogConfig?> FindLeaderConfig { get; init; }
 
     /// <summary>
     /// Copies a batch and appends it to a partition of a destination with acks=all. The callback receives the result on any thread.

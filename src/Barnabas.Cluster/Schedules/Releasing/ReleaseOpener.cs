@@ -24,6 +24,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     private readonly List<ScheduleEntry> _due = [],
         _undeliverable = [],
         _postponed = [];
+    private readonly AppliedLimits _applied = new(isCheck);
     private long _producerId = -1,
         _scanAtUs = long.MinValue;
     private long _resumeAtUs = long.MinValue,
@@ -41,6 +42,8 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     public bool TryStart(ScheduleState state)
     {
         Check.That(state.OpenRelease is null);
+        var destination = FindDestination();
+        _applied.Observe(destination, leader.Loop.NowUs);
         var index = isCheck ? state.Held : state.Waiting.Next;
         if (index.Count == 0 || index.First.IsParked)
         {
@@ -63,7 +66,6 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         }
 
         // While the destination is unavailable, no release is opened, so that the records can still be cancelled.
-        var destination = FindDestination();
         var partition = leader.Replica.Partition.Partition;
         partition = isCheck && destination is not null ? partition % destination.Topic.Partitions.Length : partition;
         if ((hasProducerId ? DescribeOutage(destination, partition) : "the controller has not assigned a producer ID") is { } outage)
@@ -145,14 +147,17 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
     private bool TryOpen(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination, int partition)
     {
+        var limits = destination.GetLimits(isCheck);
+
         // Each scan steps over the postponed records, so a large number of them must not be scanned after every append.
-        if (leader.Loop.NowUs < _scanAtUs && MustWait(state, index.First, destination.GetLimits(isCheck)))
+        if (leader.Loop.NowUs < _scanAtUs && MustWait(state, index.First, limits))
         {
             leader.WakeIn(((_scanAtUs - leader.Loop.NowUs) / 1000) + 1);
             return false;
         }
 
-        TakeDue(state, index, destination);
+        var localConfig = leader.Dependencies.FindLeaderConfig(destination.Topic.Id, partition);
+        TakeDue(state, index, limits, _applied.Get(destination, localConfig, leader.Loop.NowUs));
         var parks = _undeliverable.Count > 0;
         var nextMs = index.Count > 0 && _postponed.Count < MaxPostponed ? index.First.TimeMs : long.MaxValue;
         _scanAtUs = leader.Loop.DueIn(_postponed.Count / PostponedRecordsPerMs);
@@ -168,7 +173,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
         if (_due.Count == 0)
         {
-            leader.WakeIn(nextMs - leader.Clock.NowMs);
+            leader.WakeIn(nextMs > leader.Clock.NowMs ? nextMs - leader.Clock.NowMs : PollMs);
             return false;
         }
 
@@ -183,11 +188,10 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     }
 
     /// <summary>Moves one batch of due entries from the index into the three lists.</summary>
-    private void TakeDue(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination)
+    private void TakeDue(ScheduleState state, ScheduleEntryIndex index, in DestinationLimits limits, in DestinationLimits applied)
     {
-        var limits = destination.GetLimits(isCheck);
         var nowMs = leader.Clock.NowMs;
-        var maxBytes = Math.Min(leader.Progress.MaxBatchBytes, destination.GetSafeLimits(isCheck).MaxBatchBytes);
+        var maxBytes = Math.Min(leader.Progress.MaxBatchBytes, applied.WithCodecMargin().MaxBatchBytes);
         long bytes = RecordBatchHeader.HeaderBytes;
         _due.Clear();
         _undeliverable.Clear();
@@ -206,13 +210,20 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
                 continue;
             }
 
+            // The destination is about to accept this record, so later records must not overtake it.
+            var isDeliverable = IsDeliverable(entry, limits);
+            if (isDeliverable && !IsDeliverable(entry, applied))
+            {
+                break;
+            }
+
             bytes += limits.GetRecordBytes(entry.PayloadBytes);
             if (bytes > maxBytes && _due.Count + _undeliverable.Count > 0)
             {
                 break;
             }
 
-            (IsDeliverable(entry, limits) ? _due : _undeliverable).Add(index.RemoveFirst());
+            (isDeliverable ? _due : _undeliverable).Add(index.RemoveFirst());
         }
     }
 

@@ -18,9 +18,6 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
     internal bool HasMinIsr(PartitionImage partition) =>
         partition.Isr.Length >= Math.Min(Config.MinInsyncReplicas, partition.Replicas.Length);
 
-    /// <summary>Returns the limits within which the topic accepts any content.</summary>
-    internal DestinationLimits GetSafeLimits(bool isCheck) => GetLimits(isCheck).WithCodecMargin();
-
     /// <summary>Returns the limits beyond which records are parked without an attempt.</summary>
     internal DestinationLimits GetLimits(bool isCheck)
     {

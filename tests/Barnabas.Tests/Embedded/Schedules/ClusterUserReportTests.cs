@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Text;
 using Barnabas.Base;
@@ -5,6 +6,7 @@ using Barnabas.Broker;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Cluster.Schedules.Releasing;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
@@ -162,6 +164,22 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         Assert.False(await _admin.Schedules.ListRecordsAsync(Later, new() { State = ScheduledRecordState.Parked }).AnyAsync());
     }
 
+    [Fact]
+    public async Task Record_that_needs_a_raised_limit_waits_for_the_other_broker()
+    {
+        await CreateTopics(targetNode: 2, "max.message.bytes=2000");
+        await SendAndRead("first");
+        var sinceRaise = Stopwatch.StartNew();
+        await _admin.Configs.SetAsync(ConfigResource.Topic(Orders), Parse("max.message.bytes=20000")!);
+        var metadata = _cluster.GetNode(1).Running!.Core.Metadata;
+        Polling.Until(() => metadata.Live.GetLogConfig(metadata.Driver.Publisher.Image, Orders).MaxMessageBytes == 20_000);
+        var large = new string('v', 5_000);
+        Assert.Equal(["first", large], await SendAndRead(large));
+
+        // A slow host can only lengthen the wait.
+        Assert.True(sinceRaise.Elapsed.TotalMicroseconds > AppliedLimits.RemoteLagUs / 2);
+    }
+
     [Theory]
     [InlineData(ErrorCode.NotEnoughReplicas), InlineData(ErrorCode.TopicAuthorizationFailed)]
     public async Task Failing_check_does_not_block_releases_and_is_repeated(ErrorCode error)
@@ -196,7 +214,7 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         Assert.Equal("1", checks.ReadFrom(Checks, 0, offset: 0)[0].GetHeader("barnabas.check.attempt"));
     }
 
-    private async Task CreateTopics(int targetNode)
+    private async Task CreateTopics(int targetNode, string targetSettings = "")
     {
         _targetNode = targetNode;
         await _admin.Topics.CreateAsync(
@@ -206,7 +224,7 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
                 [
                     [targetNode],
                 ],
-                Configs = Parse("min.insync.replicas=1"),
+                Configs = Parse($"min.insync.replicas=1 {targetSettings}"),
             }
         );
         await _admin.Topics.CreateAsync(

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Broker;
+using Barnabas.Broker.Node;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Messages;
@@ -54,6 +55,8 @@ internal sealed class ScheduleBroker : IAsyncDisposable
     public TestClient Client { get; private set; } = null!;
 
     public Admin Admin { get; private set; } = null!;
+
+    public BrokerNode Node => _broker!.Running!;
 
     /// <summary>Starts a broker and creates the topics. All settings are space-separated <c>key=value</c> pairs.</summary>
     public static async Task<ScheduleBroker> Start(string schedule = "", string target = "", string broker = "", int partitions = 1)
