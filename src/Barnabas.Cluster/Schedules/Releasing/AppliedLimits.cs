@@ -39,12 +39,17 @@ internal sealed class AppliedLimits(bool isCheck)
             : Restrict(destination.GetLimits(isCheck), (destination with { Config = localConfig }).GetLimits(isCheck));
 
     private DestinationLimits RestrictToEarlier(DestinationLimits limits, long nowUs) =>
-        nowUs < _earlierUntilUs ? Restrict(limits, _earlier) : limits;
+        nowUs < _earlierUntilUs && _earlier.Topic == limits.Topic ? Restrict(limits, _earlier) : limits;
 
-    private static DestinationLimits Restrict(DestinationLimits limits, DestinationLimits other) =>
-        limits with
+    private static DestinationLimits Restrict(DestinationLimits limits, DestinationLimits other)
+    {
+        // A codec can enlarge a record beyond the stricter limit. Equal limits get no margin, or a record within it would wait forever.
+        var safeBytes = other.WithCodecMargin().MaxBatchBytes;
+        return limits with
         {
-            MaxBatchBytes = Math.Min(limits.MaxBatchBytes, other.MaxBatchBytes),
+            MaxBatchBytes =
+                safeBytes < limits.WithCodecMargin().MaxBatchBytes ? safeBytes : Math.Min(limits.MaxBatchBytes, other.MaxBatchBytes),
             KeysRequired = limits.KeysRequired || other.KeysRequired,
         };
+    }
 }

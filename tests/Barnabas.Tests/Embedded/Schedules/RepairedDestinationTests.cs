@@ -2,6 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules.Releasing;
 using Barnabas.Log;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using static Barnabas.Tests.Embedded.Schedules.ScheduleBroker;
 using static Barnabas.Tests.Embedded.Schedules.TextRecord;
@@ -58,13 +59,24 @@ public sealed class RepairedDestinationTests
         Assert.Equal(2_000, Observe(4_000, 2 * Lag));
         Assert.Equal(4_000, Observe(4_000, (2 * Lag) + 1));
         Assert.Equal(1_000, Observe(1_000, 3 * Lag));
+        Assert.Equal(4_000, Observe(4_000, 3 * Lag, topic: "other"));
 
-        int Observe(int maxBytes, long nowUs)
+        int Observe(int maxBytes, long nowUs, string topic = Orders)
         {
-            var destination = new ScheduleDestination(new(Orders, default, []), LogConfig.Default with { MaxMessageBytes = maxBytes });
+            var destination = new ScheduleDestination(new(topic, default, []), LogConfig.Default with { MaxMessageBytes = maxBytes });
             limits.Observe(destination, nowUs);
             return limits.Get(destination, localConfig: null, nowUs).MaxBatchBytes;
         }
+    }
+
+    [Fact]
+    public void Codec_margin_applies_only_to_an_outdated_limit()
+    {
+        var config = LogConfig.Default with { MaxMessageBytes = 4_000, StoredCompression = CompressionType.Gzip };
+        var destination = new ScheduleDestination(new(Orders, default, []), config);
+        var limits = new AppliedLimits(isCheck: false);
+        Assert.Equal(4_000, limits.Get(destination, config, nowUs: 0).MaxBatchBytes);
+        Assert.InRange(limits.Get(destination, Shrink(config), nowUs: 0).MaxBatchBytes, 1_500, 1_900);
     }
 
     private static LogConfig Compact(LogConfig config) => config with { Cleanup = CleanupPolicy.Compact };
