@@ -223,6 +223,7 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         bool readsCommitted = false
     )
     {
+        deadline.CancellationToken.ThrowIfCancellationRequested();
         var query = new AdminOffsetQuery(client);
         client.Run(() => query.Begin(times, readsCommitted, deadline.RemainingMs));
         return await query.Result.WaitAsync(deadline.CancellationToken).ConfigureAwait(false);
@@ -231,6 +232,7 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// <summary>Returns fresh metadata that covers these topics, whether or not they exist.</summary>
     public async Task<ClusterView> GetMetadataAsync(IReadOnlyCollection<string> topics, Deadline deadline)
     {
+        deadline.CancellationToken.ThrowIfCancellationRequested();
         var query = new AdminMetadataQuery(client, topics, deadline);
         client.Run(query.Begin);
         try
