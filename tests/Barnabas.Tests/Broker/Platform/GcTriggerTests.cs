@@ -1,9 +1,12 @@
 using System.Runtime;
 using Barnabas.Broker.Platform;
 using Barnabas.Shared;
+using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Platform;
 
+/// <summary>These tests run alone, because any broker thread of the process can claim a collection that is due.</summary>
+[Collection(nameof(WholeProcess))]
 public sealed class GcTriggerTests
 {
     [Fact]
@@ -25,8 +28,6 @@ public sealed class GcTriggerTests
     {
         GcTrigger.Start();
         var retained = GC.AllocateUninitializedArray<byte>(80 << 20);
-
-        // The trigger is process-wide, so a thread of another test may run the collection that is due.
         Polling.Until(() =>
         {
             GC.KeepAlive(new byte[1 << 20]);
