@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Schedules.Releasing;
 /// </summary>
 internal sealed class AppliedLimits(bool isCheck)
 {
-    /// <summary>The time that another broker gets to apply a change. The protocol cannot tell when it has done so.</summary>
+    /// <summary>The time that another broker gets to apply a change. No response reports when it has done so.</summary>
     internal const long RemoteLagUs = 5_000_000;
 
     private DestinationLimits? _latest;
