@@ -23,6 +23,8 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
     private readonly SemaphoreSlim _parser = new(1);
     private volatile Refresh? _refresh;
 
+    public string ClusterId => clusterId;
+
     /// <inheritdoc cref="BrokerSchemas.FindMirror"/>
     public string? Mirror => schemas.FindMirror();
 

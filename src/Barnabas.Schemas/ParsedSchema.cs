@@ -27,6 +27,12 @@ public abstract class ParsedSchema
     /// <summary>The text for <c>format=serialized</c>, which differs only in Protobuf.</summary>
     public virtual string SerializedText => Text;
 
+    /// <summary>Like <see cref="Text"/>, but with each Protobuf map in the map syntax, even if that changes message indexes.</summary>
+    public virtual string CompactText => Text;
+
+    /// <summary>A tolerated fault for which most clients reject the schema, such as an invalid name in Avro, or null.</summary>
+    public InvalidSchemaException? SeriousFault { get; private protected init; }
+
     /// <summary>The codec for its values. The first use builds it, in time linear in the schema and its references.</summary>
     public abstract PayloadCodec Codec { get; }
 

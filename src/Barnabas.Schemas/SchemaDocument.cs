@@ -10,14 +10,16 @@ namespace Barnabas.Schemas;
 internal sealed class SchemaDocument
 {
     private readonly byte[] _bytes;
+    private bool _repeatsKeys;
 
+    /// <summary>With <paramref name="mergesKeys"/>, a repeated key has its last value instead of being an error.</summary>
     /// <exception cref="InvalidSchemaException">The text is not JSON, or is nested too deeply.</exception>
-    public SchemaDocument(string text)
+    public SchemaDocument(string text, bool mergesKeys = false)
     {
         _bytes = Encoding.UTF8.GetBytes(text);
         try
         {
-            Validate();
+            Validate(mergesKeys);
         }
         catch (JsonException e)
         {
@@ -28,10 +30,12 @@ internal sealed class SchemaDocument
             );
         }
 
-        // The document is not disposed, because schemas keep its elements.
-        Root = JsonDocument
-            .Parse(_bytes, new() { MaxDepth = SchemaLimits.MaxDepth, CommentHandling = JsonCommentHandling.Skip })
-            .RootElement;
+        Root = Parse();
+        if (_repeatsKeys)
+        {
+            _bytes = Encoding.UTF8.GetBytes(Format(json => Write(json, Root, KeepLastValues)));
+            Root = Parse();
+        }
     }
 
     public JsonElement Root { get; }
@@ -47,16 +51,26 @@ internal sealed class SchemaDocument
     }
 
     /// <summary>Writes a value with the keys of all its objects in ordinal order.</summary>
-    public static void WriteSorted(Utf8JsonWriter json, JsonElement value)
+    public static void WriteSorted(Utf8JsonWriter json, JsonElement value) =>
+        Write(json, value, each => each.EnumerateObject().OrderBy(property => property.Name, StringComparer.Ordinal));
+
+    /// <summary>Returns an exception with the position of an element of this document.</summary>
+    public InvalidSchemaException CreateError(JsonElement element, string problem) =>
+        CreateError(_bytes.AsSpan().Overlaps(JsonMarshal.GetRawUtf8Value(element), out var position) ? position : 0, problem);
+
+    private static IEnumerable<JsonProperty> KeepLastValues(JsonElement value) =>
+        value.EnumerateObject().GroupBy(property => property.Name).Select(values => values.Last());
+
+    private static void Write(Utf8JsonWriter json, JsonElement value, Func<JsonElement, IEnumerable<JsonProperty>> listProperties)
     {
         switch (value.ValueKind)
         {
             case JsonValueKind.Object:
                 json.WriteStartObject();
-                foreach (var property in value.EnumerateObject().OrderBy(property => property.Name, StringComparer.Ordinal))
+                foreach (var property in listProperties(value))
                 {
                     json.WritePropertyName(property.Name);
-                    WriteSorted(json, property.Value);
+                    Write(json, property.Value, listProperties);
                 }
 
                 json.WriteEndObject();
@@ -65,7 +79,7 @@ internal sealed class SchemaDocument
                 json.WriteStartArray();
                 foreach (var item in value.EnumerateArray())
                 {
-                    WriteSorted(json, item);
+                    Write(json, item, listProperties);
                 }
 
                 json.WriteEndArray();
@@ -76,9 +90,9 @@ internal sealed class SchemaDocument
         }
     }
 
-    /// <summary>Returns an exception with the position of an element of this document.</summary>
-    public InvalidSchemaException CreateError(JsonElement element, string problem) =>
-        CreateError(_bytes.AsSpan().Overlaps(JsonMarshal.GetRawUtf8Value(element), out var position) ? position : 0, problem);
+    // The document is not disposed, because schemas keep its elements.
+    private JsonElement Parse() =>
+        JsonDocument.Parse(_bytes, new() { MaxDepth = SchemaLimits.MaxDepth, CommentHandling = JsonCommentHandling.Skip }).RootElement;
 
     private InvalidSchemaException CreateError(long position, string problem)
     {
@@ -86,7 +100,7 @@ internal sealed class SchemaDocument
         return new(before.Count((byte)'\n') + 1, Encoding.UTF8.GetCharCount(before[(before.LastIndexOf((byte)'\n') + 1)..]) + 1, problem);
     }
 
-    private void Validate()
+    private void Validate(bool mergesKeys)
     {
         var reader = new Utf8JsonReader(
             _bytes,
@@ -106,7 +120,13 @@ internal sealed class SchemaDocument
                         keys.Pop();
                         break;
                     case JsonTokenType.PropertyName when !keys.Peek().Add(reader.GetString()!):
-                        throw CreateError(reader.TokenStartIndex, $"the object has the key '{reader.GetString()}' twice");
+                        if (!mergesKeys)
+                        {
+                            throw CreateError(reader.TokenStartIndex, $"the object has the key '{reader.GetString()}' twice");
+                        }
+
+                        _repeatsKeys = true;
+                        break;
                     case JsonTokenType.String when reader.ValueIsEscaped:
                         _ = reader.GetString();
                         break;

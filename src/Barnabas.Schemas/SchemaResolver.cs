@@ -59,7 +59,7 @@ public sealed class SchemaResolver(Func<SourceReference, ValueTask<SchemaSource?
         {
             AvroType => AvroSchema.Parse(text, references, isStored),
             JsonType => JsonSchema.Parse(text, references),
-            ProtobufType => ProtobufSchema.Parse(text, references),
+            ProtobufType => ProtobufSchema.Parse(text, references, isStored),
             _ => throw new InvalidSchemaException($"the schema type '{source.Type}' is not one of {string.Join(", ", Types)}"),
         };
     }

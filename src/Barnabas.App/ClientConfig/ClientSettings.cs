@@ -33,6 +33,9 @@ internal sealed class ClientSettings
     public const string Variable = "KAFKA_BOOTSTRAP_SERVERS",
         DefaultBrokers = "127.0.0.1:9092";
 
+    /// <summary>The origin of an address that nothing sets.</summary>
+    public const string DefaultOrigin = "the default";
+
     /// <summary>The keys for a schema registry. Commands that use no registry ignore them.</summary>
     public const string RegistryUrlKey = "schema.registry.url",
         RegistryUserKey = "basic.auth.user.info";
@@ -254,7 +257,7 @@ internal sealed class ClientSettings
             );
         }
 
-        return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? (value, Variable) : (DefaultBrokers, "the default");
+        return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? (value, Variable) : (DefaultBrokers, DefaultOrigin);
     }
 
     // Without config.providers, Kafka's clients take ${...} literally.

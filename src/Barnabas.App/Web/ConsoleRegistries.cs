@@ -78,7 +78,10 @@ internal static class ConsoleRegistries
                         ErrorOutput.Report(warning)
                     ),
                 new(MemoryLimit.HeapBytes, options.Time)
-            ),
+            )
+            {
+                IsExternal = true,
+            },
         };
     }
 }

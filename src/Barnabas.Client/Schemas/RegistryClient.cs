@@ -94,8 +94,8 @@ internal sealed class RegistryClient(RegistryTransport transport) : IDisposable
     public Task SetLevelAsync(string? subject, string level, CancellationToken cancellationToken) =>
         PutAsync($"config{Segment(subject)}", new() { ["compatibility"] = level }, cancellationToken);
 
-    public Task SetNormalizeAsync(string? subject, bool normalizes, CancellationToken cancellationToken) =>
-        PutAsync($"config{Segment(subject)}", new() { ["normalize"] = normalizes }, cancellationToken);
+    public Task SetFlagAsync(string? subject, string name, bool value, CancellationToken cancellationToken) =>
+        PutAsync($"config{Segment(subject)}", new() { [name] = value }, cancellationToken);
 
     public Task SetModeAsync(string? subject, string mode, bool isForced, CancellationToken cancellationToken) =>
         PutAsync($"mode{Segment(subject)}{Flag("force", isForced)}", new() { ["mode"] = mode }, cancellationToken);

@@ -1,5 +1,6 @@
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.Options;
@@ -30,7 +31,13 @@ internal sealed class RegistryTransport(
             warn
         )
     );
+    private readonly bool[] _isChecked = new bool[urls.Length];
     private volatile int _preferred;
+
+    /// <summary>
+    /// Runs before the first request to each URL, and again after that URL has failed. Its exception ends the request. Set it before use.
+    /// </summary>
+    public RegistryCheck? Check { get; set; }
 
     /// <summary>Parses URLs that are separated by commas. An error never quotes them, because they may contain a password.</summary>
     public static Uri[] ParseUrls(string text, string origin) =>
@@ -55,12 +62,11 @@ internal sealed class RegistryTransport(
         var (first, failures) = (_preferred, new List<string>());
         foreach (var index in Enumerable.Range(first, urls.Length).Select(each => each % urls.Length))
         {
-            using var request = new HttpRequestMessage(method, urls[index].AbsoluteUri + path);
-            request.Headers.Authorization = authorize();
-            request.Headers.Accept.ParseAdd($"{MediaType}, application/json");
+            using var request = CreateRequest(method, index, path);
             request.Content = body is null ? null : new StringContent(body, new MediaTypeHeaderValue(MediaType));
             try
             {
+                await CheckAsync(index, cancellationToken).ConfigureAwait(false);
                 using var response = await _clients[index].Get().SendAsync(request, cancellationToken).ConfigureAwait(false);
                 _preferred = index;
                 return Read(
@@ -81,6 +87,8 @@ internal sealed class RegistryTransport(
             {
                 failures.Add($"{urls[index]}: no response within {timeout.TotalMilliseconds} ms");
             }
+
+            _isChecked[index] = false;
         }
 
         throw new IOException(
@@ -89,6 +97,28 @@ internal sealed class RegistryTransport(
     }
 
     public void Dispose() => Array.ForEach(_clients, client => client.Latest.Dispose());
+
+    private HttpRequestMessage CreateRequest(HttpMethod method, int index, string path)
+    {
+        var request = new HttpRequestMessage(method, urls[index].AbsoluteUri + path);
+        request.Headers.Authorization = authorize();
+        request.Headers.Accept.ParseAdd($"{MediaType}, application/json");
+        return request;
+    }
+
+    private async Task CheckAsync(int index, CancellationToken cancellationToken)
+    {
+        if (Check is null || _isChecked[index])
+        {
+            return;
+        }
+
+        using var request = CreateRequest(HttpMethod.Get, index, RegistryIdentity.Path);
+        using var response = await _clients[index].Get().SendAsync(request, cancellationToken).ConfigureAwait(false);
+        var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+        await Check(urls[index], RegistryIdentity.ReadOwner(Encoding.UTF8.GetString(body)), cancellationToken).ConfigureAwait(false);
+        _isChecked[index] = (int)response.StatusCode is < 500 and not 401;
+    }
 
     private static HttpClient CreateClient(Uri url, SslClientAuthenticationOptions tls, TimeSpan timeout, bool usesProxy) =>
         new(

@@ -81,7 +81,8 @@ public sealed record SchemaContent(string Type, string Text, SchemaReference[] R
         }
     }
 
-    private static SchemaContent Read(JsonElement value, string text) =>
+    /// <summary>Reads all fields except the text.</summary>
+    public static SchemaContent Read(JsonElement value, string text) =>
         new(
             value.FindString("schemaType") is { Length: > 0 } type ? type : DefaultType,
             text,

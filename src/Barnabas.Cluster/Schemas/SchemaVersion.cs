@@ -10,6 +10,8 @@ namespace Barnabas.Cluster.Schemas;
 /// <param name="Id">The schema ID.</param>
 public sealed record SchemaVersion(string Subject, int Version, int Id)
 {
+    private const string MapEntriesField = "keepsMapEntries";
+
     public SchemaKey Key => new(SchemaKey.Schema, Subject, Version);
 
     /// <summary>The offset of the last valid record of this version, which is the one that compaction keeps.</summary>
@@ -48,7 +50,14 @@ public sealed record SchemaVersion(string Subject, int Version, int Id)
         }
     }
 
-    public static SchemaVersion Create(string subject, int version, int id, Guid guid, SchemaContent content) =>
+    public static SchemaVersion Create(
+        string subject,
+        int version,
+        int id,
+        Guid guid,
+        SchemaContent content,
+        bool keepsMapEntries = false
+    ) =>
         Parse(
             new(SchemaKey.Schema, subject, version),
             SchemaJson.WriteObject(json =>
@@ -57,12 +66,23 @@ public sealed record SchemaVersion(string Subject, int Version, int Id)
                 json.WriteNumber("version", version);
                 json.WriteNumber("id", id);
                 json.WriteString("guid", guid);
+                if (keepsMapEntries)
+                {
+                    json.WriteBoolean(MapEntriesField, true);
+                }
+
                 content.WriteFields(json);
                 json.WriteBoolean("deleted", false);
             })
         );
 
-    public SchemaContent ReadContent() => SchemaJson.Read(Value, SchemaContent.Read);
+    public SchemaContent ReadContent() => Read(SchemaContent.Read);
+
+    /// <summary>Reads the stored value, with the fields that only other registries know.</summary>
+    public T Read<T>(Func<JsonElement, T> convert) => SchemaJson.Read(Value, convert);
+
+    /// <summary>Returns whether a Protobuf text is known to have the map entries that its registration declared.</summary>
+    public bool KeepsMapEntries() => Read(value => value.TryGetProperty(MapEntriesField, out _));
 
     /// <summary>Writes the fields of the content. It usually copies the text, which is faster than decoding and escaping it.</summary>
     public void WriteContent(Utf8JsonWriter json)

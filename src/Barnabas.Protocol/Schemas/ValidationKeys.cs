@@ -1,7 +1,7 @@
 namespace Barnabas.Protocol.Schemas;
 
 /// <summary>
-/// The topic keys of schema validation. Clients use Confluent's names for two of them. The metadata stores all under the prefix
+/// The topic keys of schema validation. Clients use Confluent's names for most of them. The metadata stores all under the prefix
 /// <c>barnabas.</c>, because only those keys survive a Kafka controller. Stateless.
 /// </summary>
 public static class ValidationKeys
@@ -15,10 +15,16 @@ public static class ValidationKeys
     /// <summary>The key that also has the broker parse the validated keys and values.</summary>
     public const string Payload = "barnabas.schema.validation.payload";
 
-    private const string PublicKey = "confluent.key.schema.validation",
-        PublicValue = "confluent.value.schema.validation";
+    /// <summary>The stored keys that say how a subject is named. Their only valid value is the default.</summary>
+    public const string KeyStrategy = "barnabas.schema.strategy.key",
+        ValueStrategy = "barnabas.schema.strategy.value";
 
-    /// <summary>All stored keys.</summary>
+    private const string PublicKey = "confluent.key.schema.validation",
+        PublicValue = "confluent.value.schema.validation",
+        PublicKeyStrategy = "confluent.key.subject.name.strategy",
+        PublicValueStrategy = "confluent.value.subject.name.strategy";
+
+    /// <summary>All stored keys that enable a validation.</summary>
     public static IReadOnlyList<string> All { get; } = [Key, Value, Payload];
 
     /// <summary>Returns the name under which the metadata stores any topic key.</summary>
@@ -27,6 +33,8 @@ public static class ValidationKeys
         {
             PublicKey => Key,
             PublicValue => Value,
+            PublicKeyStrategy => KeyStrategy,
+            PublicValueStrategy => ValueStrategy,
             _ => name,
         };
 
@@ -36,6 +44,8 @@ public static class ValidationKeys
         {
             Key => PublicKey,
             Value => PublicValue,
+            KeyStrategy => PublicKeyStrategy,
+            ValueStrategy => PublicValueStrategy,
             _ => name,
         };
 }

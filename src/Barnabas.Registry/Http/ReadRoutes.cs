@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
+using Barnabas.Broker.Schemas;
 using Barnabas.Cluster.Schemas;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Registry.Rules;
+using Barnabas.Schemas;
+using Barnabas.Schemas.Avro;
 
 namespace Barnabas.Registry.Http;
 
@@ -10,11 +13,26 @@ namespace Barnabas.Registry.Http;
 internal sealed class ReadRoutes(SchemaStore store, StoredSchemas stored, RegistryRequest request)
 {
     /// <summary>Returns a version with its subject and numbers, in the requested format.</summary>
-    public async Task<Reply> DescribeAsync(SchemaState state, SchemaVersion version)
+    /// <remarks>A client that has sent a Protobuf descriptor gets it back, because it may cache the response as a descriptor.</remarks>
+    public async Task<Reply> DescribeAsync(SchemaState state, SchemaVersion version, string? descriptor = null)
     {
-        var content = await FormatAsync(state, version);
+        var content = descriptor is null ? await FormatAsync(state, version) : version.ReadContent() with { Text = descriptor };
         return Reply.FromFields(json => WriteVersion(json, version, content));
     }
+
+    /// <summary>Names the cluster that stores the schemas.</summary>
+    public Reply DescribeCluster() =>
+        Reply.FromFields(json =>
+        {
+            json.WriteStartObject("scope");
+            json.WriteStartArray("path");
+            json.WriteEndArray();
+            json.WriteStartObject("clusters");
+            json.WriteString("kafka-cluster", store.ClusterId);
+            json.WriteString("schema-registry-cluster", "schema-registry");
+            json.WriteEndObject();
+            json.WriteEndObject();
+        });
 
     public async Task<Reply> ListSubjectsAsync()
     {
@@ -104,7 +122,7 @@ internal sealed class ReadRoutes(SchemaStore store, StoredSchemas stored, Regist
             : (await FormatAsync(state!, version)).WriteFields;
         return Reply.FromFields(json =>
         {
-            json.WriteString("guid", version.Guid);
+            WriteGuid(json, Guid.TryParse(id, out var requested) ? requested : version.Guid);
             writeContent(json);
         });
     }
@@ -126,13 +144,21 @@ internal sealed class ReadRoutes(SchemaStore store, StoredSchemas stored, Regist
         json.WriteNumber("version", version.Version);
     }
 
-    private static void WriteVersion(Utf8JsonWriter json, SchemaVersion version, SchemaContent content)
+    private void WriteGuid(Utf8JsonWriter json, Guid guid)
+    {
+        if (!request.RejectsNewFields)
+        {
+            json.WriteString("guid", guid);
+        }
+    }
+
+    private void WriteVersion(Utf8JsonWriter json, SchemaVersion version, SchemaContent content)
     {
         WriteKey(json, version);
         json.WriteNumber("id", version.Id);
-        json.WriteString("guid", version.Guid);
+        WriteGuid(json, version.Guid);
         content.WriteFields(json);
-        if (version.IsDeleted)
+        if (version.IsDeleted && !request.RejectsNewFields)
         {
             json.WriteBoolean("deleted", true);
         }
@@ -143,7 +169,8 @@ internal sealed class ReadRoutes(SchemaStore store, StoredSchemas stored, Regist
         // This parameter only selects a context.
         request.GetSubject("subject");
         return int.TryParse(id, CultureInfo.InvariantCulture, out var number) ? state.FindById(number)
-            : Guid.TryParse(id, out var guid) ? state.ListByGuid(guid).FirstOrDefault(each => each.Guid == guid)
+            : Guid.TryParse(id, out var guid)
+                ? state.ListByGuid(guid).FirstOrDefault(each => each.Guid == guid) ?? ForeignGuids.Find(state.Versions, guid)
             : null;
     }
 
@@ -154,7 +181,17 @@ internal sealed class ReadRoutes(SchemaStore store, StoredSchemas stored, Regist
         state.ListSubjects(request.GetSubject("subjectPrefix")).Where(request.Permissions.CanRead);
 
     private async ValueTask<SchemaContent> FormatAsync(SchemaState state, SchemaVersion version) =>
-        request.Find("format") == "serialized" && version.ReadContent().Type == SchemaParser.Protobuf
-            ? await store.ParseAsync(_ => version.ReadContent() with { Text = stored.Serialize(state, version) })
-            : version.ReadContent();
+        (request.Find("format"), version.ReadContent()) switch
+        {
+            ("serialized", { Type: SchemaParser.Protobuf } content) => content with
+            {
+                Text = await store.ParseAsync(_ => stored.Serialize(state, version)),
+            },
+            ("resolved", { Type: SchemaResolver.AvroType, References: not [] } content) => content with
+            {
+                Text = await store.ParseAsync(_ => ((AvroSchema)stored.Parse(state, content, isStored: true)).Resolve()),
+                References = [],
+            },
+            var (_, content) => content,
+        };
 }

@@ -20,6 +20,11 @@ internal sealed class RegistryRequest(HttpContext http, SubjectPermissions permi
 
     public bool IncludesDeleted => HasFlag("deleted");
 
+    /// <summary>Whether the caller may be one of Confluent's older Java clients, which fail on a field that they do not know.</summary>
+    public bool RejectsNewFields =>
+        http.Request.Headers.UserAgent.ToString().StartsWith("Java/", StringComparison.Ordinal)
+        && !"true".Equals(http.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase);
+
     public static int ParseVersion(string text) =>
         text.Equals("latest", StringComparison.OrdinalIgnoreCase) ? Lookups.Latest
         : int.TryParse(text, CultureInfo.InvariantCulture, out var version) && version is > 0 or Lookups.Latest ? version

@@ -33,6 +33,7 @@ internal sealed class Routes(SchemaStore store, StoredSchemas stored, RegistryRe
         {
             ("GET", [] or [""]) => () => Task.FromResult(Reply.FromText("{}")),
             ("GET", ["contexts"]) => () => Task.FromResult(Reply.FromItems(["."])),
+            ("GET", ["v1", "metadata", "id"]) => () => Task.FromResult(Reads.DescribeCluster()),
             ("GET", ["schemas"]) => Reads.ListSchemasAsync,
             ("GET", ["schemas", "types"]) => () => Task.FromResult(Reply.FromItems(SchemaParser.Types)),
             ("GET", ["schemas", "ids" or "guids", var id]) => () => Reads.GetSchemaAsync(id, isTextOnly: false),

@@ -21,10 +21,9 @@ internal sealed class SettingRoutes(SchemaStore store, RegistryRequest request, 
                 : Describe(state, key);
         }
 
-        return Reply.FromBytes(
-            state.FindSetting(key)
-                ?? throw CreateMissingError(type == SchemaKey.Mode ? RegistryError.ModeNotFound : RegistryError.LevelNotFound)
-        );
+        var stored = state.FindSetting(key)
+            ?? throw CreateMissingError(type == SchemaKey.Mode ? RegistryError.ModeNotFound : RegistryError.LevelNotFound);
+        return request.RejectsNewFields ? Describe(state, key) : Reply.FromBytes(stored);
     }
 
     public Task<Reply> PutAsync()
@@ -45,7 +44,7 @@ internal sealed class SettingRoutes(SchemaStore store, RegistryRequest request, 
             });
         }
 
-        var (level, normalizes) = request.ReadBody(RegistryError.InvalidLevel, ReadConfig);
+        var (level, flags) = request.ReadBody(RegistryError.InvalidLevel, ReadConfig);
         return store.WriteAsync(change =>
         {
             change.State.RequireWritable(key.Subject);
@@ -60,10 +59,7 @@ internal sealed class SettingRoutes(SchemaStore store, RegistryRequest request, 
                 json.WriteString(levelField, level);
             }
 
-            if (normalizes is { } value)
-            {
-                json.WriteBoolean(Settings.NormalizeField, value);
-            }
+            WriteFlags(json, flag => flags[flag]);
         }
     }
 
@@ -91,41 +87,54 @@ internal sealed class SettingRoutes(SchemaStore store, RegistryRequest request, 
         });
     }
 
-    private static (string? Level, bool? Normalizes) ReadConfig(JsonElement body)
+    private static void WriteFlags(Utf8JsonWriter json, Func<string, bool?> find)
     {
+        foreach (var flag in Settings.Flags)
+        {
+            if (find(flag) is { } value)
+            {
+                json.WriteBoolean(flag, value);
+            }
+        }
+    }
+
+    // Generated clients send the zero values of the settings that their user has not set.
+    private static bool IsUnset(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.String => value.ValueEquals(""),
+            JsonValueKind.Array => value.GetArrayLength() == 0,
+            JsonValueKind.Object => value.EnumerateObject().All(field => IsUnset(field.Value)),
+            var kind => kind is JsonValueKind.Null or JsonValueKind.False,
+        };
+
+    private static (string? Level, Dictionary<string, bool?> Flags) ReadConfig(JsonElement body)
+    {
+        var flags = Settings.Flags.ToDictionary(flag => flag, flag => body.FindBoolean(flag));
         foreach (var field in body.EnumerateObject())
         {
-            if (
-                field is
-                {
-                    Name: not (RequestedLevelField or Settings.NormalizeField),
-                    Value.ValueKind: not (JsonValueKind.Null or JsonValueKind.False)
-                }
-            )
+            if (field.Name != RequestedLevelField && !flags.ContainsKey(field.Name) && !IsUnset(field.Value))
             {
                 throw new RegistryException(
                     RegistryError.UnsupportedSetting,
-                    $"The setting '{field.Name}' is not supported. Use '{RequestedLevelField}' or '{Settings.NormalizeField}'."
+                    $"The setting '{field.Name}' is not supported. Use one of {RequestedLevelField}, {string.Join(", ", flags.Keys)}."
                 );
             }
         }
 
-        var (level, normalizes) = (body.FindString(RequestedLevelField), body.FindBoolean(Settings.NormalizeField));
-        return (level is null && normalizes is not null ? null : Settings.ParseLevel(level), normalizes);
+        var level = body.FindString(RequestedLevelField);
+        return (level is null or "" && flags.Values.Any(value => value is not null) ? null : Settings.ParseLevel(level), flags);
     }
 
     private static Reply DescribeMode(string mode) => Reply.FromFields(json => json.WriteString(Settings.ModeField, mode));
 
-    private static Reply Describe(SchemaState state, SchemaKey key) =>
+    private Reply Describe(SchemaState state, SchemaKey key) =>
         key.Type == SchemaKey.Mode
             ? DescribeMode(state.GetStoredMode(key.Subject))
             : Reply.FromFields(json =>
             {
                 json.WriteString(Settings.LevelField, state.GetLevel(key.Subject));
-                if (state.Normalizes(key.Subject) is { } normalizes)
-                {
-                    json.WriteBoolean(Settings.NormalizeField, normalizes);
-                }
+                WriteFlags(json, flag => request.RejectsNewFields ? null : state.FindFlag(key.Subject, flag));
             });
 
     private RegistryException CreateMissingError(RegistryError error) => new(error, $"The subject '{name}' uses the global setting.");

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Barnabas.Cluster.Schemas;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Registry.Rules;
@@ -18,7 +19,7 @@ internal sealed class SubjectRoutes(SchemaStore store, StoredSchemas stored, Reg
             body.FindInt("version") is > 0 and var version ? version : null,
             Guid.TryParse(body.FindString("guid"), out var guid) ? guid : null
         ));
-        var (state, registered) = await store.WriteAsync(change =>
+        var (state, registered, descriptor) = await store.WriteAsync(change =>
         {
             var candidate = create(change.State, change.Deadline);
             candidate.AllowsOpaque = request.HasFlag("force") && change.State.GetMode(candidate.Subject) == Settings.Import;
@@ -29,25 +30,30 @@ internal sealed class SubjectRoutes(SchemaStore store, StoredSchemas stored, Reg
                 request.Permissions.Require(AclOperationCode.Alter, null);
             }
 
-            return (change.State, version);
+            return (change.State, version, candidate.Descriptor);
         });
-        return await reads.DescribeAsync(state, registered);
+
+        // No client may miss the metadata or the rules, because they can require encryption.
+        return request.RejectsNewFields && registered.ReadContent() is { Metadata: null, RuleSet: null }
+            ? Reply.FromFields(json => json.WriteNumber("id", registered.Id))
+            : await reads.DescribeAsync(state, registered, descriptor);
     }
 
     public async Task<Reply> LookUpAsync(string name)
     {
         var create = ReadCandidate(AclOperationCode.Describe, name);
         var state = await store.ReadAsync();
-        var version = await store.ParseAsync(deadline =>
+        var (version, descriptor) = await store.ParseAsync(deadline =>
         {
             var candidate = create(state, deadline);
-            return candidate.FindIn(state.GetVersions(candidate.Subject, request.IncludesDeleted))
+            var found = candidate.FindIn(state.GetVersions(candidate.Subject, request.IncludesDeleted))
                 ?? throw new RegistryException(
                     RegistryError.SchemaNotFound,
                     $"The subject '{candidate.Subject}' does not have this schema."
                 );
+            return (found, candidate.Descriptor);
         });
-        return await reads.DescribeAsync(state, version);
+        return await reads.DescribeAsync(state, version, descriptor);
     }
 
     public async Task<Reply> CheckAsync(string name, string? versionText)
@@ -93,10 +99,30 @@ internal sealed class SubjectRoutes(SchemaStore store, StoredSchemas stored, Reg
         return store.WriteAsync(change => Reply.FromText($"{number = Deletion.DeleteVersion(change, subject, number, isPermanent)}"));
     }
 
+    private static bool IsAnnotation(SchemaContent content) => content is { Text: "" } and not { Metadata: null, RuleSet: null };
+
+    private static SchemaContent ReadContent(JsonElement body) =>
+        body.FindString("schema") is null && SchemaContent.Read(body, "") is var content && IsAnnotation(content)
+            ? content
+            : SchemaContent.Read(body);
+
+    /// <summary>Gives the latest schema to a request that has only metadata or rules.</summary>
+    private static SchemaContent Complete(SchemaContent sent, SchemaState state, string subject)
+    {
+        if (!IsAnnotation(sent))
+        {
+            return sent;
+        }
+
+        var latest = state.ListVersions(subject, includesDeleted: false).FirstOrDefault()?.ReadContent()
+            ?? throw new InvalidSchemaException($"the first version of '{subject}' needs the field 'schema'");
+        return latest with { Metadata = sent.Metadata ?? latest.Metadata, RuleSet = sent.RuleSet ?? latest.RuleSet };
+    }
+
     private Func<SchemaState, CancellationToken, Candidate> ReadCandidate(AclOperationCode operation, string name)
     {
         var (subject, normalizes) = (request.Authorize(operation, name), request.HasFlag("normalize"));
-        var content = request.ReadBody(RegistryError.InvalidSchema, SchemaContent.Read);
+        var content = request.ReadBody(RegistryError.InvalidSchema, ReadContent);
         if (
             content.References.Length > SchemaLimits.MaxReferences
             || content.References.Select(each => each.Name).Append(content.Type).Any(each => each.Length > RegistryLimits.MaxNameLength)
@@ -116,6 +142,6 @@ internal sealed class SubjectRoutes(SchemaStore store, StoredSchemas stored, Reg
                 }
             ),
         };
-        return (state, deadline) => new(state, stored, subject, content, normalizes, deadline);
+        return (state, deadline) => new(state, stored, subject, Complete(content, state, subject), normalizes, deadline);
     }
 }

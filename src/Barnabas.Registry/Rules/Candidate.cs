@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Schemas;
 using Barnabas.Schemas;
+using Barnabas.Schemas.Protobuf;
 
 namespace Barnabas.Registry.Rules;
 
@@ -15,7 +16,8 @@ internal sealed class Candidate(
     CancellationToken deadline
 )
 {
-    private readonly bool _normalizes = normalizes || (state.Normalizes(subject) == true && state.GetMode(subject) != Settings.Import);
+    private readonly bool _normalizes =
+        normalizes || (state.FindFlag(subject, Settings.NormalizeField) == true && state.GetMode(subject) != Settings.Import);
 
     public string Subject => subject;
 
@@ -35,6 +37,10 @@ internal sealed class Candidate(
                     : each
             ),
         };
+
+    /// <summary>The text that was sent if it is a Protobuf descriptor, or null.</summary>
+    public string? Descriptor =>
+        Resolved.Type == SchemaParser.Protobuf && ProtobufSchema.IsDescriptor(Resolved.Text) ? Resolved.Text : null;
 
     // The clients of an imported schema must find it, even if it could not be registered as a new one.
     private ParsedSchema Parsed => field ??= stored.Parse(state, Resolved, isStored: true);
@@ -75,15 +81,13 @@ internal sealed class Candidate(
         // A subject from another registry can evolve with the faults that it already has.
         var latest = state.ListVersions(subject, includesDeleted: false).FirstOrDefault();
         if (
-            FindError(Resolved, isStored: false) is { } error
-            && (
-                latest is null
-                || FindError(latest.ReadContent(), isStored: false) is null
-                || FindError(Resolved, isStored: true) is not null
-            )
+            FindFault(Parsed, Resolved) is { } fault
+            && (latest is null || (stored.TryParse(state, latest) is { } parsed && FindFault(parsed, latest.ReadContent()) is null))
         )
         {
-            throw error;
+            throw new InvalidSchemaException(
+                $"{fault.Message}. To accept the schema as it is, set {Settings.ValidateField} to false for the subject or the registry"
+            );
         }
 
         if (
@@ -96,7 +100,11 @@ internal sealed class Candidate(
     }
 
     /// <summary>Returns a version whose ID stands for this schema. Missing metadata or rules match any.</summary>
-    public SchemaVersion? FindIn(IEnumerable<SchemaVersion> versions)
+    /// <remarks>
+    /// Protobuf texts that differ only in their declared map entries have different message indexes in Java. With
+    /// <paramref name="canRegister"/>, they match only if the stored version may have been registered in either form.
+    /// </remarks>
+    public SchemaVersion? FindIn(IEnumerable<SchemaVersion> versions, bool canRegister = false)
     {
         var fingerprint = Resolved.ComputeFingerprint();
         if (
@@ -108,11 +116,15 @@ internal sealed class Candidate(
         }
 
         var hash = Parsed.NormalizedText.GetHashCode();
-        return Find(each =>
-        {
-            deadline.ThrowIfCancellationRequested();
-            return stored.MayMatch(state, each, hash) && IsEquivalent(each);
-        });
+        return FindEquivalent(ignoresMapEntries: _ => false)
+            ?? (Parsed is ProtobufSchema ? FindEquivalent(each => _normalizes || !canRegister || !each.KeepsMapEntries()) : null);
+
+        SchemaVersion? FindEquivalent(Func<SchemaVersion, bool> ignoresMapEntries) =>
+            Find(each =>
+            {
+                deadline.ThrowIfCancellationRequested();
+                return stored.MayMatch(state, each, hash) && IsEquivalent(each, ignoresMapEntries(each));
+            });
 
         SchemaVersion? Find(Func<SchemaVersion, bool> matches) => versions.FirstOrDefault(each => matches(state.FindById(each.Id)!));
     }
@@ -135,6 +147,15 @@ internal sealed class Candidate(
     }
 
     private static bool Matches(string? requested, string? existing) => requested is null || requested == (existing ?? "{}");
+
+    /// <summary>Returns a fault that the parser tolerates, but the subject's setting does not.</summary>
+    private InvalidSchemaException? FindFault(ParsedSchema parsed, SchemaContent content) =>
+        state.FindFlag(subject, Settings.ValidateField) switch
+        {
+            true => FindError(content, isStored: false),
+            false => null,
+            null => parsed.SeriousFault,
+        };
 
     private InvalidSchemaException? FindError(SchemaContent content, bool isStored)
     {
@@ -177,12 +198,15 @@ internal sealed class Candidate(
                     .Select(each => $"{each.Rule} at {each.Path}, when {roles}: {each.Message}");
     }
 
-    private bool IsEquivalent(SchemaVersion version) =>
+    private bool IsEquivalent(SchemaVersion version, bool ignoresMapEntries) =>
         version.ReadContent() is var other
         && other.Type == Resolved.Type
         && Matches(Resolved.Metadata, other.Metadata)
         && Matches(Resolved.RuleSet, other.RuleSet)
         && other.References.ToHashSet().SetEquals(Resolved.References)
         && stored.TryParse(state, version) is { } parsed
-        && (parsed.Text == Parsed.Text || (_normalizes ? parsed.NormalizedText : parsed.Text) == Parsed.NormalizedText);
+        && (ignoresMapEntries || (parsed.Text == parsed.CompactText) == (_normalizes || Parsed.Text == Parsed.CompactText))
+        && (
+            parsed.CompactText == Parsed.CompactText || (_normalizes ? parsed.NormalizedText : parsed.CompactText) == Parsed.NormalizedText
+        );
 }

@@ -21,10 +21,8 @@ internal sealed class Registration(RegistryChange change, Candidate candidate, R
     public SchemaVersion Decide()
     {
         var live = State.ListVersions(Subject, includesDeleted: false);
-        if (
-            candidate.FindIn(live.Where(each => (each.Id, each.Version) == (requested.Id ?? each.Id, requested.Version ?? each.Version))) is
-            { } existing
-        )
+        var matching = live.Where(each => (each.Id, each.Version) == (requested.Id ?? each.Id, requested.Version ?? each.Version));
+        if (candidate.FindIn(matching, canRegister: State.GetMode(Subject) == Settings.ReadWrite) is { } existing)
         {
             return existing;
         }
@@ -57,9 +55,10 @@ internal sealed class Registration(RegistryChange change, Candidate candidate, R
 
         // Another registry may have stored the text as it was sent.
         var content = Inherit(candidate.CreateContent());
+        var keepsMapEntries = content.Type == SchemaParser.Protobuf;
         return (FindTwin(content) ?? FindTwin(Inherit(candidate.Resolved))) is { } twin
-            ? SchemaVersion.Create(Subject, NextVersion, twin.Id, twin.Guid, twin.ReadContent())
-            : SchemaVersion.Create(Subject, NextVersion, change.NextId, GetFreeGuid(content), content);
+            ? SchemaVersion.Create(Subject, NextVersion, twin.Id, twin.Guid, twin.ReadContent(), twin.KeepsMapEntries())
+            : SchemaVersion.Create(Subject, NextVersion, change.NextId, GetFreeGuid(content), content, keepsMapEntries);
 
         SchemaContent Inherit(SchemaContent sent) =>
             sent with

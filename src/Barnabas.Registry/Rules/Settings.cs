@@ -15,17 +15,26 @@ internal static class Settings
     /// <summary>The fields of the stored values.</summary>
     public const string LevelField = "compatibilityLevel",
         NormalizeField = "normalize",
+        ValidateField = "validateNewSchemas",
         ModeField = "mode";
 
     private const string ReadOnlyOverride = "READONLY_OVERRIDE";
 
     private static readonly string[] Modes = [ReadWrite, ReadOnly, ReadOnlyOverride, Import];
 
+    /// <summary>The settings that are true or false.</summary>
+    public static IReadOnlyList<string> Flags { get; } = [NormalizeField, ValidateField];
+
     public static string GetLevel(this SchemaState state, string? subject) =>
         Inherit(state, new(SchemaKey.Config, subject), value => value.FindString(LevelField)) ?? DefaultLevel;
 
-    public static bool? Normalizes(this SchemaState state, string? subject) =>
-        Inherit(state, new(SchemaKey.Config, subject), value => value.FindBoolean(NormalizeField));
+    /// <summary>Returns null if the flag is not set, or if another registry has stored a value of another type.</summary>
+    public static bool? FindFlag(this SchemaState state, string? subject, string name) =>
+        Inherit<bool?>(state, new(SchemaKey.Config, subject), value =>
+            value.TryGetProperty(name, out var flag) && flag.ValueKind is JsonValueKind.True or JsonValueKind.False
+                ? flag.GetBoolean()
+                : null
+        );
 
     public static string GetMode(this SchemaState state, string? subject) =>
         state.GetStoredMode(state.GetStoredMode(null) == ReadOnlyOverride ? null : subject);

@@ -11,6 +11,9 @@ internal sealed class AvroParser(SchemaDocument document, Dictionary<AvroName, A
 
     public List<AvroType> Definitions { get; } = [];
 
+    /// <inheritdoc cref="ParsedSchema.SeriousFault"/>
+    public InvalidSchemaException? SeriousFault { get; private set; }
+
     public AvroType Parse()
     {
         var root = ParseType(document.Root, "");
@@ -216,9 +219,9 @@ internal sealed class AvroParser(SchemaDocument document, Dictionary<AvroName, A
         {
             type.Default.Type = type;
         }
-        else if (!isStored)
+        else
         {
-            throw document.CreateError(json, $"the default of {type} must be one of its symbols");
+            ReportSeriousFault(json, $"the default of {type} must be one of its symbols");
         }
     }
 
@@ -252,9 +255,12 @@ internal sealed class AvroParser(SchemaDocument document, Dictionary<AvroName, A
     {
         if (!AvroName.IsIdentifier(text))
         {
-            throw document.CreateError(json, $"the name '{text}' must {NameRule}");
+            ReportSeriousFault(json, $"the name '{text}' must {NameRule}");
         }
     }
+
+    private void ReportSeriousFault(JsonElement json, string problem) =>
+        SeriousFault ??= isStored ? document.CreateError(json, problem) : throw document.CreateError(json, problem);
 
     private void RequireLength(JsonElement json, int length)
     {

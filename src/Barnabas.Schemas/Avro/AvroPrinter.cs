@@ -3,9 +3,7 @@ using System.Text.Json;
 
 namespace Barnabas.Schemas.Avro;
 
-/// <summary>
-/// Prints one schema. Definitions keep their places, so the input's depth bounds the recursion. The parsing thread owns it.
-/// </summary>
+/// <summary>Prints one schema, with each of the definitions at its first use. The parsing thread owns it.</summary>
 internal sealed class AvroPrinter(
     Utf8JsonWriter json,
     IEnumerable<AvroType> definitions,
@@ -13,7 +11,7 @@ internal sealed class AvroPrinter(
     bool normalize
 )
 {
-    private readonly HashSet<AvroType> _unwritten = [.. definitions];
+    private readonly HashSet<AvroName> _unwritten = [.. definitions.Select(type => type.Name!)];
 
     public void WriteType(AvroType type, string enclosing)
     {
@@ -21,7 +19,7 @@ internal sealed class AvroPrinter(
         {
             WriteArray(union.Branches, branch => WriteType(branch, enclosing));
         }
-        else if (type.Name is { } name && !_unwritten.Remove(type))
+        else if (type.Name is { } name && !_unwritten.Remove(name))
         {
             json.WriteStringValue(FormatReference(name, enclosing));
         }
@@ -42,12 +40,19 @@ internal sealed class AvroPrinter(
             return name.Simple;
         }
 
-        var isHidden = name.Namespace == "" && scope.TryGetValue(new(enclosing, name.Simple), out var other) && !_unwritten.Contains(other);
+        var isHidden =
+            name.Namespace == "" && scope.TryGetValue(new(enclosing, name.Simple), out var other) && !_unwritten.Contains(other.Name!);
         return isHidden ? $".{name.Simple}" : name.ToString();
     }
 
     private void WriteObject(AvroType type, string enclosing)
     {
+        // Only the definitions from references can nest deeper than the input.
+        if (json.CurrentDepth > SchemaLimits.MaxDepth)
+        {
+            throw new InvalidSchemaException($"with its references, it nests more than {SchemaLimits.MaxDepth} brackets and braces");
+        }
+
         var space = type.Name?.Namespace ?? enclosing;
         json.WriteStartObject();
         json.WriteString("type", type.Keyword);

@@ -11,8 +11,9 @@ public sealed class AvroSchema : ParsedSchema
     private AvroSchema(string text, AvroSchema[] references, bool isStored)
     {
         var scope = CollectTypes(references);
-        var parser = new AvroParser(new(text), scope, isStored);
+        var parser = new AvroParser(new(text, mergesKeys: isStored), scope, isStored);
         Root = parser.Parse();
+        SeriousFault = parser.SeriousFault;
         _references = references;
         _definitions = parser.Definitions;
         Text = Print(scope, normalize: false);
@@ -35,8 +36,8 @@ public sealed class AvroSchema : ParsedSchema
     /// <param name="text">The schema as JSON.</param>
     /// <param name="references">The direct references, which must be Avro schemas.</param>
     /// <param name="isStored">
-    /// Whether to tolerate invalid namespaces and defaults, which other registries accept. An invalid default stays in the text, but
-    /// counts as absent in comparisons.
+    /// Whether to tolerate repeated keys and invalid names, namespaces and defaults, which other registries accept. An invalid default
+    /// stays in the text, but counts as absent in comparisons.
     /// </param>
     /// <exception cref="InvalidSchemaException">The schema is invalid or exceeds a limit.</exception>
     public static AvroSchema Parse(string text, IReadOnlyList<ResolvedReference> references, bool isStored = false) =>
@@ -49,6 +50,34 @@ public sealed class AvroSchema : ParsedSchema
         writer is AvroSchema avro
             ? new AvroComparison(maxSteps).Run(Root, avro.Root)
             : [new(Root.Keyword, "TYPE_MISMATCH", "The reader is an Avro schema, but the writer has another format. Keep the format.")];
+
+    /// <summary>Returns a text that needs no references, because it defines each referenced type at its first use.</summary>
+    /// <exception cref="InvalidSchemaException">One text cannot express the schema.</exception>
+    public string Resolve()
+    {
+        Dictionary<AvroName, AvroType> scope = [];
+        HashSet<AvroType> visited = [Root];
+        for (Stack<AvroType> pending = new(visited); pending.TryPop(out var type); )
+        {
+            if (type.Name is { } name && !scope.TryAdd(name, type) && Define(type, [type]) != Define(scope[name], [type]))
+            {
+                throw new InvalidSchemaException($"its references define '{name}' differently, so request it without format=resolved");
+            }
+
+            IEnumerable<AvroType?> children =
+            [
+                type.Item,
+                .. type.Union?.Branches ?? [],
+                .. type.Fields?.Values.Select(each => each.Type) ?? [],
+            ];
+            children.OfType<AvroType>().Where(visited.Add).ToList().ForEach(pending.Push);
+        }
+
+        return Define(Root, scope.Values);
+
+        string Define(AvroType type, IEnumerable<AvroType> definitions) =>
+            SchemaDocument.Format(json => new AvroPrinter(json, definitions, scope, normalize: false).WriteType(type, ""));
+    }
 
     // References can repeat a type, or use different versions of a type. The nearest definition applies.
     private static Dictionary<AvroName, AvroType> CollectTypes(AvroSchema[] references)

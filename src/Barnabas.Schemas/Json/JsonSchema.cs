@@ -52,7 +52,10 @@ public sealed class JsonSchema : ParsedSchema
     public override IReadOnlyList<Incompatibility> FindIncompatibilities(
         ParsedSchema writer,
         int maxSteps = SchemaLimits.MaxComparisonSteps
-    )
+    ) => FindIncompatibilities(writer, maxSteps, toleratesOverlap: true);
+
+    /// <summary>Without <paramref name="toleratesOverlap"/>, an empty result proves that every value stays valid.</summary>
+    internal IReadOnlyList<Incompatibility> FindIncompatibilities(ParsedSchema writer, int maxSteps, bool toleratesOverlap)
     {
         if (writer is not JsonSchema other)
         {
@@ -61,7 +64,7 @@ public sealed class JsonSchema : ParsedSchema
 
         try
         {
-            var checker = new SubsetChecker(new(maxSteps));
+            var checker = new SubsetChecker(new(maxSteps), toleratesOverlap);
             return (Compare(checker, Source, other.Source) ?? Compare(checker, _extended, other._extended))?.Flatten() ?? [];
         }
         catch (TooComplexException)

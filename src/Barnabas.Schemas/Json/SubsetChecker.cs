@@ -1,7 +1,11 @@
 namespace Barnabas.Schemas.Json;
 
 /// <summary>Proves that the reader accepts every value of the writer. A null result is a proof. Owned by one comparison.</summary>
-internal sealed class SubsetChecker(ComparisonBudget budget)
+/// <param name="budget">The limits of the comparison.</param>
+/// <param name="toleratesOverlap">
+/// Whether to assume that a value matches only the branch of a oneOf that it was written for, as other registries do.
+/// </param>
+internal sealed class SubsetChecker(ComparisonBudget budget, bool toleratesOverlap)
 {
     public ComparisonBudget Budget => budget;
     public SchemaEquality Equality { get; } = new(budget);
@@ -145,6 +149,20 @@ internal sealed class SubsetChecker(ComparisonBudget budget)
             && (Check(reader.Else ?? Subschema.True, writer, same.Collect(part => part.Else)) is null || Check(condition, writer) is null);
     }
 
+    // Two branches that accept all values leave none valid, which matters unless the writer's own oneOf has excluded them too.
+    private bool ToleratesOverlap(List<Mismatch?> results, Variant writer) =>
+        toleratesOverlap
+        && (writer.Choices is not [] || writer.Type == JsonTypes.Object)
+        && (results.Count(result => result is null) == 1 || writer.Exclusions.Any(excluded => Check(excluded, writer) is null));
+
+    // The splitter selects no branch of a union that has too many combinations with other unions.
+    private bool AcceptsInPairs(string keyword, Subschema[] branches, Variant writer) =>
+        (toleratesOverlap || keyword == "anyOf")
+        && writer
+            .Parts.Select(part => keyword == "anyOf" ? part.AnyOf : part.OneOf)
+            .Where(written => written.Length > 0 && written.Length <= branches.Length && !written.Intersect(writer.Parts).Any())
+            .Any(written => written.Zip(branches).All(pair => Check(pair.Second, writer, [pair.First]) is null));
+
     private Mismatch? CheckUnion(string keyword, Subschema[] branches, Variant writer)
     {
         List<Mismatch?> results = [];
@@ -155,6 +173,11 @@ internal sealed class SubsetChecker(ComparisonBudget budget)
             {
                 return null;
             }
+        }
+
+        if (results.Contains(null) ? ToleratesOverlap(results, writer) : AcceptsInPairs(keyword, branches, writer))
+        {
+            return null;
         }
 
         if (results.Count == 1)

@@ -4,8 +4,12 @@ namespace Barnabas.Schemas.Protobuf;
 /// Converts options between text and the binary format. Text passes through the binary format, so that all spellings of an option give the
 /// same result as a descriptor. The parsing thread owns it.
 /// </summary>
-internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descriptorFile)
+internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descriptorFile, bool allowsUndefined)
 {
+    // The extensions whose names an inner scope hides, as the package io.confluent hides confluent. They keep their spelling, because
+    // clients may look for an option by its name.
+    private readonly HashSet<ProtoField> _hidden = [];
+
     // Lists, packed values and extension ranges repeat long names without repeating them in the input.
     private int _encodedLength;
     private int _decodedLength;
@@ -20,8 +24,14 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
 
     public void Canonicalize(ProtoNode node)
     {
+        _hidden.Clear();
         if (node.EncodedOptions.IsEmpty)
         {
+            if (allowsUndefined && node.Options.Count > 0)
+            {
+                SeparateUndefined(node);
+            }
+
             Encode(node);
         }
 
@@ -32,6 +42,39 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
             node.Require(ProtoNode.FindOption(node.Options, "uninterpreted_option") is null, "uninterpreted options are not supported");
         }
     }
+
+    private static void RequireValues(ProtoOption option)
+    {
+        option.Fields?.ForEach(RequireValues);
+        option.Scalar.Position.Require(
+            option.Fields is not null || option.Scalar.Bytes is not null || option.Scalar.Text.Any(ProtoNames.IsNameCharacter),
+            $"option '{option.Name}' needs a value"
+        );
+    }
+
+    private void SeparateUndefined(ProtoNode node)
+    {
+        // A feature can change the encoding, so it must be known.
+        var isDefined = node
+            .Options.GroupBy(option => option.Source)
+            .ToLookup(values =>
+                values.All(each => each is { Name: "features", IsExtension: false } || IsDefined(node, GetOptionsType(node), each, 1))
+            );
+        foreach (var values in isDefined[false])
+        {
+            ProtoLimits.CheckTextLength(_encodedLength += values.Key.Length, node.Position);
+            values.ToList().ForEach(RequireValues);
+        }
+
+        node.Options = [.. isDefined[true].SelectMany(values => values)];
+        node.UndefinedOptions = [.. isDefined[false].Select(values => OptionPrinter.FormatSource(values.Key))];
+    }
+
+    private bool IsDefined(ProtoNode node, ProtoMessage type, ProtoOption option, int depth) =>
+        FindField(node, type, option, depth) is { } field
+        && (
+            field.Type is not ProtoMessage message || option.Fields?.TrueForAll(each => IsDefined(node, message, each, depth + 1)) != false
+        );
 
     private ProtoMessage GetOptionsType(ProtoNode node)
     {
@@ -55,7 +98,13 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         if (option.IsExtension)
         {
             // Inside a value, the syntax has no leading dot for a fully qualified name.
-            return (depth > 1 ? FindExtension("." + option.Name) : null) ?? FindExtension(option.Name);
+            var extension = (depth > 1 ? FindExtension("." + option.Name) : null) ?? FindExtension(option.Name);
+            if (extension is null && (extension = FindExtension("." + option.Name)) is not null)
+            {
+                _hidden.Add(extension);
+            }
+
+            return extension;
         }
 
         var member = type.Members.GetValueOrDefault(option.Name);
@@ -100,9 +149,17 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         foreach (var values in encoded.GroupBy(value => value.Number, NumberComparer.Instance).OrderBy(values => values.Key))
         {
             ProtoLimits.CheckDepth(depth, node.Position);
-            var field = type.FieldsByNumber.GetValueOrDefault(values.Key)
-                ?? symbols.FindExtension(type, values.Key)
-                ?? throw node.CreateError($"option number {values.Key} is unknown in '{type.FullName}'; import its definition");
+            var field = type.FieldsByNumber.GetValueOrDefault(values.Key) ?? symbols.FindExtension(type, values.Key);
+            if (field is null)
+            {
+                // A text cannot express an option without a name.
+                node.Require(
+                    allowsUndefined && type.Name != "FeatureSet",
+                    $"option number {values.Key} is unknown in '{type.FullName}'; import its definition"
+                );
+                continue;
+            }
+
             var start = options.Count;
             foreach (var option in DecodeField(node, field, values, depth))
             {
@@ -122,7 +179,9 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         {
             { Extendee: null, Kind: FieldKind.Group } => field.Type!.Name,
             { Extendee: null } => field.Name,
-            _ => depth > 1 || symbols.Find(field.FullName, node, isType: false) == field ? field.FullName : "." + field.FullName,
+            _ => depth > 1 || _hidden.Contains(field) || symbols.Find(field.FullName, node, isType: false) == field
+                ? field.FullName
+                : "." + field.FullName,
         };
         var option = new ProtoOption(name, field.Extendee is not null, new(""));
         WireFormat.Require(field.IsPackable || values.All(value => value.Type is WireType.Bytes or WireType.StartGroup));

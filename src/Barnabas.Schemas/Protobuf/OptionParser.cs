@@ -11,7 +11,7 @@ internal sealed class OptionParser(Tokenizer tokens)
             return tokens.Accept(";");
         }
 
-        node.Options.Add(ReadAssignment(1));
+        node.Options.AddRange(ReadAssignment());
         tokens.Expect(";");
         return true;
     }
@@ -23,7 +23,7 @@ internal sealed class OptionParser(Tokenizer tokens)
         {
             do
             {
-                options.Add(ReadAssignment(1));
+                options.AddRange(ReadAssignment());
             } while (tokens.Accept(","));
             tokens.Expect("]");
         }
@@ -31,16 +31,24 @@ internal sealed class OptionParser(Tokenizer tokens)
         return options;
     }
 
-    private ProtoOption ReadAssignment(int depth)
+    private List<ProtoOption> ReadAssignment()
+    {
+        var start = tokens.Remainder;
+        return ReadAssignment(1).ConvertAll(option => option with { Source = start[..^tokens.Remainder.Length] });
+    }
+
+    private List<ProtoOption> ReadAssignment(int depth)
     {
         var option = ReadName("(", ")", depth);
         if (tokens.Accept("."))
         {
-            return option with { Fields = [ReadAssignment(depth + 1)] };
+            return [option with { Fields = ReadAssignment(depth + 1) }];
         }
 
         tokens.Expect("=");
-        return ReadValue(option, depth);
+
+        // protoc allows a list only inside braces, but other registries allow it here too.
+        return ReadValues(option, depth);
     }
 
     private ProtoOption ReadName(string open, string close, int depth)
@@ -58,6 +66,26 @@ internal sealed class OptionParser(Tokenizer tokens)
         return new(name, true, start);
     }
 
+    private List<ProtoOption> ReadValues(ProtoOption option, int depth)
+    {
+        if (!tokens.Accept("["))
+        {
+            return [ReadValue(option, depth)];
+        }
+
+        List<ProtoOption> values = [];
+        if (!tokens.Accept("]"))
+        {
+            do
+            {
+                values.Add(ReadValue(option, depth));
+            } while (tokens.Accept(","));
+            tokens.Expect("]");
+        }
+
+        return values;
+    }
+
     private ProtoOption ReadValue(ProtoOption option, int depth)
     {
         if (tokens.Current.Text is not ("{" or "<"))
@@ -71,19 +99,7 @@ internal sealed class OptionParser(Tokenizer tokens)
         {
             var field = ReadName("[", "]", depth + 1);
             tokens.Accept(":");
-            if (!tokens.Accept("["))
-            {
-                fields.Add(ReadValue(field, depth + 1));
-            }
-            else if (!tokens.Accept("]"))
-            {
-                do
-                {
-                    fields.Add(ReadValue(field, depth + 1));
-                } while (tokens.Accept(","));
-                tokens.Expect("]");
-            }
-
+            fields.AddRange(ReadValues(field, depth + 1));
             _ = tokens.Accept(",") || tokens.Accept(";");
         }
 

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Barnabas.Schemas.Protobuf;
 
 /// <summary>Formats options as .proto text. Stateless.</summary>
@@ -5,9 +7,24 @@ internal static class OptionPrinter
 {
     public static string Format(ProtoOption option) => $"{(option.IsExtension ? $"({option.Name})" : option.Name)} = {FormatValue(option)}";
 
+    public static List<string> FormatAll(ProtoNode? node) => node is null ? [] : [.. node.Options.Select(Format), .. node.UndefinedOptions];
+
+    /// <summary>Returns an assignment as it was written, except for its spaces, comments and quotation marks.</summary>
+    public static string FormatSource(ReadOnlyMemory<char> source)
+    {
+        var (tokens, text) = (new Tokenizer(source.ToString()), new StringBuilder());
+        for (string? previous = null; !tokens.Current.IsEnd; previous = tokens.Read().Text)
+        {
+            var isJoined = previous is null or "(" or "[" or "." or "-" || tokens.Current.Text is ")" or "]" or "." or "," or ":" or ";";
+            text.Append(isJoined ? "" : " ").Append(tokens.Current.ToString());
+        }
+
+        return text.ToString();
+    }
+
     public static string FormatBracketed(ProtoNode node)
     {
-        var options = node.Options.ConvertAll(Format);
+        var options = FormatAll(node);
         if (node is ProtoField { CustomJsonName: { } name })
         {
             options.Insert(0, $"json_name = {StringLiteral.Quote(name)}");

@@ -124,7 +124,7 @@ internal sealed class ProtoCompatibility(int maxSteps)
         {
             (null, null) when GetFamily(reader) != GetFamily(writer) => "FIELD_SCALAR_KIND_CHANGED",
             _ when GetFamily(reader) != GetFamily(writer) => "FIELD_KIND_CHANGED",
-            (ProtoMessage { IsMapEntry: false } a, ProtoMessage { IsMapEntry: false } b) when a.FullName != b.FullName =>
+            (ProtoMessage { IsMapEntry: false } a, ProtoMessage { IsMapEntry: false } b) when !HaveSameName(a, b) =>
                 "FIELD_NAMED_TYPE_CHANGED",
             _ when reader.IsPackable && reader.IsRepeated != writer.IsRepeated => "FIELD_NUMERIC_LABEL_CHANGED",
             _ => null,
@@ -145,17 +145,20 @@ internal sealed class ProtoCompatibility(int maxSteps)
 
     private void CompareOneofs(ProtoMessage reader, ProtoMessage writer)
     {
-        foreach (var field in writer.Fields.Where(field => field.Oneof is not null))
+        foreach (var fields in writer.Fields.Where(field => field.Oneof is not null).GroupBy(field => field.Oneof!))
         {
-            if (
-                reader.Members.GetValueOrDefault(field.Oneof!.Name) is ProtoOneof oneof
-                && reader.FieldsByNumber.GetValueOrDefault(field.Number)?.Oneof != oneof
-            )
+            // The remaining fields identify a renamed oneof. A field that has only left its oneof is still read.
+            var oneof =
+                reader.Members.GetValueOrDefault(fields.Key.Name) as ProtoOneof
+                ?? fields
+                    .Select(field => reader.FieldsByNumber.GetValueOrDefault(field.Number)?.Oneof)
+                    .FirstOrDefault(each => each is not null);
+            foreach (var field in fields.Where(field => oneof is not null && !reader.FieldsByNumber.ContainsKey(field.Number)))
             {
                 Report(
                     field,
                     "ONEOF_FIELD_REMOVED",
-                    $"Only the writer has this field in oneof '{oneof.Name}'. Keep it in the reader's oneof."
+                    $"Only the writer has this field in oneof '{oneof!.Name}'. Keep it in the reader's oneof."
                 );
             }
         }
@@ -173,6 +176,10 @@ internal sealed class ProtoCompatibility(int maxSteps)
             }
         }
     }
+
+    // A payload does not contain the package of a field's type.
+    private static bool HaveSameName(ProtoMessage a, ProtoMessage b) =>
+        a.FullName == b.FullName || a.FullName[a.File.Name.Length..].TrimStart('.') == b.FullName[b.File.Name.Length..].TrimStart('.');
 
     private static string Describe(ProtoField field) =>
         (field.IsRepeated ? "repeated " : "") + (field.IsDelimited ? "group " : "") + ProtoNames.GetTypeName(field).TrimStart('.');

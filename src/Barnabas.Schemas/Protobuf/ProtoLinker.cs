@@ -3,7 +3,12 @@ namespace Barnabas.Schemas.Protobuf;
 /// <summary>Resolves the imports, types and options of a file, and validates it. Stateless.</summary>
 internal static class ProtoLinker
 {
-    public static ProtoFile Link(ProtoFile file, IReadOnlyList<ResolvedReference> references, ProtoFile descriptorFile)
+    public static ProtoFile Link(
+        ProtoFile file,
+        IReadOnlyList<ResolvedReference> references,
+        ProtoFile descriptorFile,
+        bool allowsUndefinedOptions = false
+    )
     {
         ResolveImports(file, references);
         file.Require(file.Name.Length == 0 || file.Name.Split('.').All(ProtoNames.IsIdentifier), "the package name is invalid");
@@ -22,7 +27,7 @@ internal static class ProtoLinker
             method.Output = (method.Output.IsStream, "." + ResolveMessage(method.Output.Type, method, symbols).FullName);
         }
 
-        var options = new OptionInterpreter(symbols, descriptorFile);
+        var options = new OptionInterpreter(symbols, descriptorFile, allowsUndefinedOptions);
         file.Nodes.ForEach(options.Canonicalize);
         foreach (var message in file.Nodes.OfType<ProtoMessage>())
         {
@@ -37,7 +42,7 @@ internal static class ProtoLinker
         }
 
         ProtoValidator.Validate(file);
-        file.Nodes.ForEach(new OptionInterpreter(symbols, descriptorFile).Encode);
+        file.Nodes.ForEach(new OptionInterpreter(symbols, descriptorFile, allowsUndefinedOptions).Encode);
         return file;
     }
 

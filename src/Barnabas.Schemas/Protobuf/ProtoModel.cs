@@ -43,7 +43,11 @@ internal enum ProtoSyntax
 }
 
 /// <summary>An option, or a field of an option's value. It has either a scalar or fields. Immutable.</summary>
-internal sealed record ProtoOption(string Name, bool IsExtension, Token Scalar, List<ProtoOption>? Fields = null);
+internal sealed record ProtoOption(string Name, bool IsExtension, Token Scalar, List<ProtoOption>? Fields = null)
+{
+    /// <summary>The text of the whole assignment, which the values of a list share. Empty for a field of a value.</summary>
+    public ReadOnlyMemory<char> Source { get; init; }
+}
 
 /// <summary>An import, whose modifier is empty, <c>public</c> or <c>weak</c>. Immutable.</summary>
 internal sealed record ProtoImport(string Path, string Modifier, Position Position);
@@ -58,6 +62,9 @@ internal abstract class ProtoNode
     public ProtoNode? Parent { get; set; }
     public List<ProtoOption> Options { get; set; } = [];
     public ReadOnlyMemory<byte> EncodedOptions { get; set; }
+
+    /// <summary>The assignments of options without a definition. They have no numbers, so a descriptor lacks them.</summary>
+    public string[] UndefinedOptions { get; set; } = [];
 
     /// <summary>The <c>features</c> that this element sets.</summary>
     public List<ProtoOption>? Features { get; set; }
@@ -119,6 +126,9 @@ internal sealed class ProtoMessage : ProtoScope
     public List<ProtoRange> ExtensionRanges { get; } = [];
     public Reservations Reserved { get; } = new();
     public bool IsMapEntry { get; set; }
+
+    /// <summary>Whether the input had this message only as a field in the map syntax.</summary>
+    public bool IsImplicit { get; init; }
 
     /// <summary>Built at the first use, on any thread. Decoders compare its fields by reference, so all threads get one instance.</summary>
     public MessageLayout Layout => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;

@@ -182,6 +182,7 @@ internal sealed class ProtoParser(Tokenizer tokens)
         {
             Position = field.Position,
             Name = field.TypeName,
+            IsImplicit = true,
             Options = [new("map_entry", false, new("true"))],
         };
         foreach (var member in members)

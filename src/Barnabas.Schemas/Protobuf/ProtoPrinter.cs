@@ -3,7 +3,7 @@ using System.Text;
 namespace Barnabas.Schemas.Protobuf;
 
 /// <summary>Formats a valid file as .proto text. The parsing thread owns it.</summary>
-internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
+internal sealed class ProtoPrinter(ProtoFile file, bool normalize, bool isCompact = false)
 {
     private readonly StringBuilder _text = new();
     private int _depth;
@@ -57,7 +57,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         WriteLine("}");
     }
 
-    private void WriteOptions(ProtoNode? node) => node?.Options.ForEach(option => WriteLine($"option {OptionPrinter.Format(option)};"));
+    private void WriteOptions(ProtoNode? node) => OptionPrinter.FormatAll(node).ForEach(option => WriteLine($"option {option};"));
 
     private void WriteMembers(ProtoScope scope)
     {
@@ -66,7 +66,8 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             return;
         }
 
-        foreach (var (message, fields) in new ScopeLayout(scope, normalize).Items)
+        var layout = new ScopeLayout(scope, normalize, normalize || isCompact);
+        foreach (var (message, fields) in layout.Items)
         {
             if (message is not null)
             {
@@ -74,12 +75,12 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             }
             else if (fields is [{ Oneof: null, Extendee: null } field])
             {
-                WriteField(field);
+                WriteField(field, layout);
             }
             else
             {
                 Open(fields[0].Oneof is { } oneof ? $"oneof {oneof.Name}" : $"extend .{fields[0].Extendee!.FullName}", fields[0].Oneof);
-                fields.ForEach(WriteField);
+                fields.ForEach(each => WriteField(each, layout));
                 Close();
             }
         }
@@ -102,7 +103,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         Close();
     }
 
-    private void WriteField(ProtoField field)
+    private void WriteField(ProtoField field, ScopeLayout layout)
     {
         var label = field.Label == FieldLabel.None ? "" : field.Label.ToString().ToLowerInvariant() + " ";
         var assignment = $"= {field.Number}{OptionPrinter.FormatBracketed(field)}";
@@ -110,7 +111,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         {
             WriteMessage($"{label}group {group.Name} {assignment}", group);
         }
-        else if (field.Type is ProtoMessage entry && ScopeLayout.IsMap(field))
+        else if (field.Type is ProtoMessage entry && layout.UsesMapSyntax(field))
         {
             WriteLine($"map<{string.Join(", ", entry.Fields.Select(ProtoNames.GetTypeName))}> {field.Name} {assignment};");
         }
@@ -160,7 +161,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     private void WriteMethod(ProtoMethod method)
     {
         var header = $"rpc {method.Name}({Format(method.Input)}) returns ({Format(method.Output)})";
-        if (method.Options.Count == 0)
+        if (method is { Options: [], UndefinedOptions: [] })
         {
             WriteLine(header + ";");
             return;

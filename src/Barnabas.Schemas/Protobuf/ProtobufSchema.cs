@@ -19,6 +19,12 @@ public sealed class ProtobufSchema : ParsedSchema
     /// <remarks>It only reorders and merges lines of <see cref="Text"/>, so it cannot exceed the length limit.</remarks>
     public override string NormalizedText => field ??= new ProtoPrinter(File, normalize: true).Print();
 
+    /// <inheritdoc/>
+    public override string CompactText =>
+        field ??= File.Nodes.OfType<ProtoScope>().Any(ScopeLayout.HasCountedEntry)
+            ? new ProtoPrinter(File, normalize: false, isCompact: true).Print()
+            : Text;
+
     /// <summary>The FileDescriptorProto in base64, with the file name <c>default</c>.</summary>
     public override string SerializedText => field ??= Convert.ToBase64String(DescriptorWriter.Write(File));
 
@@ -27,12 +33,16 @@ public sealed class ProtobufSchema : ParsedSchema
 
     internal ProtoFile File { get; }
 
-    /// <summary>Parses .proto text or a FileDescriptorProto in base64.</summary>
+    /// <summary>Returns whether a text is base64. A .proto text never is, because every statement has a semicolon or a brace.</summary>
+    public static bool IsDescriptor(string text) => Base64.IsValid(text, out var length) && length > 0;
+
+    /// <summary>
+    /// Parses .proto text or a FileDescriptorProto in base64. With <paramref name="isStored"/>, options need no definition.
+    /// </summary>
     /// <exception cref="InvalidSchemaException">The schema is invalid or exceeds a limit.</exception>
-    public static ProtobufSchema Parse(string text, IReadOnlyList<ResolvedReference> references)
+    public static ProtobufSchema Parse(string text, IReadOnlyList<ResolvedReference> references, bool isStored = false)
     {
-        // Every statement has a semicolon or a brace, so .proto text is never base64.
-        if (Base64.IsValid(text, out var length) && length > 0)
+        if (IsDescriptor(text))
         {
             // A descriptor can express more than the language. Parsing its text proves that the registry can load what it stores.
             text = Link(DescriptorReader.Read(Convert.FromBase64String(text))).Text;
@@ -40,7 +50,7 @@ public sealed class ProtobufSchema : ParsedSchema
 
         return Link(new ProtoParser(new(text)).ReadFile());
 
-        ProtobufSchema Link(ProtoFile file) => new(ProtoLinker.Link(file, references, BuiltInFiles.Descriptor));
+        ProtobufSchema Link(ProtoFile file) => new(ProtoLinker.Link(file, references, BuiltInFiles.Descriptor, isStored));
     }
 
     /// <inheritdoc/>

@@ -7,11 +7,13 @@ namespace Barnabas.Schemas.Protobuf;
 internal sealed class ScopeLayout
 {
     private readonly Dictionary<ProtoNode, ProtoField> _owners = [];
+    private readonly bool _keepsEntries;
 
-    public ScopeLayout(ProtoScope scope, bool normalize)
+    public ScopeLayout(ProtoScope scope, bool normalize, bool isCompact)
     {
         var fields = (scope as ProtoMessage)?.Fields ?? [];
-        foreach (var field in fields.Concat(scope.Extensions).Where(field => field.Kind == FieldKind.Group || IsMap(field)))
+        _keepsEntries = !isCompact && HasCountedEntry(scope);
+        foreach (var field in fields.Concat(scope.Extensions).Where(field => field.Kind == FieldKind.Group || UsesMapSyntax(field)))
         {
             field.Require(_owners.TryAdd(field.Type!, field), "another field uses the same map entry or group");
         }
@@ -54,22 +56,31 @@ internal sealed class ScopeLayout
     /// <summary>The messages and the blocks of fields.</summary>
     public List<(ProtoMessage? Message, List<ProtoField> Fields)> Items { get; } = [];
 
+    /// <summary>
+    /// Returns whether the input declared a map entry before another message. Its serializer has counted that entry in the message indexes,
+    /// but Java's deserializer does not count a field in the map syntax.
+    /// </summary>
+    public static bool HasCountedEntry(ProtoScope scope) =>
+        scope.Messages.SkipWhile(each => each is not { IsMapEntry: true, IsImplicit: false }).Any(each => !each.IsMapEntry);
+
+    public bool UsesMapSyntax(ProtoField field) => IsMap(field) && (!_keepsEntries || field.Type is ProtoMessage { IsImplicit: true });
+
     /// <summary>Returns whether the map syntax says everything about a field's entry type.</summary>
-    public static bool IsMap(ProtoField field) =>
+    private static bool IsMap(ProtoField field) =>
         field
             is {
                 Kind: FieldKind.Message,
                 Extendee: null,
                 Type: ProtoMessage { IsMapEntry: true, Options.Count: 1, Members.Count: 2 } entry
             }
-        && entry is { ExtensionRanges: [], Reserved: { Names: [], Ranges: [] } }
+        && entry is { UndefinedOptions: [], ExtensionRanges: [], Reserved: { Names: [], Ranges: [] } }
         && entry.Parent == field.Parent
         && entry.Name == ProtoNames.GetMapEntryName(field.Name)
         && entry.Fields.All(member => IsImplied(member, field));
 
     private static bool IsImplied(ProtoField member, ProtoField map) =>
         member.Label == (map.File.Syntax == ProtoSyntax.Proto2 ? FieldLabel.Optional : FieldLabel.None)
-        && member is { Default: null, CustomJsonName: null }
+        && member is { Default: null, CustomJsonName: null, UndefinedOptions: [] }
         && member.Options.Count == (map.Features is null ? 0 : 1)
         && (map.Features is null || member.EncodedOptions.Length <= map.EncodedOptions.Length)
         && member.Options.All(option =>

@@ -29,6 +29,9 @@ internal sealed class Tokenizer
 
     public Token Current { get; private set; }
     public Position Position => Current.Position;
+
+    /// <summary>The text from the current token to the end.</summary>
+    public ReadOnlyMemory<char> Remainder { get; private set; }
     private Position ScanPosition => new(_line, _offset - _lineStart);
 
     public Token Read()
@@ -88,6 +91,7 @@ internal sealed class Tokenizer
     {
         SkipSpace();
         var (start, position) = (_offset, ScanPosition);
+        Remainder = _text.AsMemory(start);
         if (Peek() is '"' or '\'')
         {
             return new("", position, ScanStrings());

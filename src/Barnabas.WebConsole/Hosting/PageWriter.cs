@@ -21,7 +21,7 @@ internal static class PageWriter
         Block[] outcome = visit.Visitor.Outcomes.Find(visit.Get(ChangeOutcomes.Parameter)) is { } notice ? [notice] : [];
         page = page with
         {
-            Blocks = [.. outcome, .. visit.Problems, .. page.Blocks],
+            Blocks = [.. outcome, .. visit.Problems, .. DescribeRegistry(visit), .. page.Blocks],
             RefreshSeconds =
                 visit.IsWaiting && visit.Form is null ? 1
                 : visit.WasDenied && page.RefreshSeconds > 0 ? DeniedRefreshSeconds
@@ -39,4 +39,9 @@ internal static class PageWriter
         http.Response.ContentType = "text/html; charset=utf-8";
         await http.Response.WriteAsync(html);
     }
+
+    private static Notice[] DescribeRegistry(Visit visit) =>
+        visit.Visitor.RegistryWarning is { } text
+            ? [new(Tone.Warning, "Check the schema registry", $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.")]
+            : [];
 }

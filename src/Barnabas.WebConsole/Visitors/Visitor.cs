@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Schemas;
 using Barnabas.Operations.Decoding;
 
 namespace Barnabas.WebConsole.Visitors;
@@ -77,13 +78,23 @@ internal sealed class Visitor : IAsyncDisposable
                 {
                     var client = new AdminOptions();
                     Configure(client);
-                    _schemas = new(registry.Connect(client.Security, _options.PageTimeout * 3), registry.Cache);
+                    var transport = registry.Connect(client.Security, _options.PageTimeout * 3);
+                    transport.Check = registry.IsExternal
+                        ? RegistryIdentity.WarnIfForeign(
+                            token => RegistryIdentity.FindClusterIdAsync(Admin, token),
+                            warning => RegistryWarning = warning
+                        )
+                        : null;
+                    _schemas = new(transport, registry.Cache);
                 }
 
                 return _schemas;
             }
         }
     }
+
+    /// <summary>Why the registry may have other schemas than the cluster's records, or null. Its first request sets this.</summary>
+    public string? RegistryWarning { get; private set; }
 
     public ReadCache Cache { get; }
 

@@ -157,6 +157,20 @@ public sealed class AvroSchemaTests
         Assert.Equal(Quote("{'type':'int','a':{'x':2,'y':1}}"), Parse("{'type':'int','a':{'y':1,'x':2}}").NormalizedText);
 
     [Fact]
+    public void Resolved_text_defines_each_type_once_or_is_rejected()
+    {
+        Assert.Equal(Quote($"[{Rec("A", Field("f", Rec("N")))},{Rec("B", Field("f", "'N'"))}]"), Resolve(Rec("N")));
+        Assert.Contains("'N' differently", Assert.Throws<InvalidSchemaException>(() => Resolve(Rec("N", Field("x", "'int'")))).Message);
+        var chain = Enumerable
+            .Range(1, 100)
+            .Aggregate(Parse(Rec("R0")), (inner, i) => Parse(Rec($"R{i}", Field("f", $"'R{i - 1}'")), inner));
+        Assert.Throws<InvalidSchemaException>(chain.Resolve);
+
+        static string Resolve(string other) =>
+            Parse("['A','B']", Parse(Rec("A", Field("f", Rec("N")))), Parse(Rec("B", Field("f", other)))).Resolve();
+    }
+
+    [Fact]
     public void Referenced_types_stay_names_and_are_compared()
     {
         var text = Rec("a.R", Field("f", "['b.L','a.R','.R','N']"));

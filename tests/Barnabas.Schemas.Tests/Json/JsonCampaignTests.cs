@@ -16,8 +16,10 @@ public sealed class JsonCampaignTests
             var (seed, isModern) = (random.Next(), random.Next(2) == 0);
             var writer = new JsonGenerator(seed).CreateDocument(isModern);
             var reader = new JsonGenerator(seed, random).CreateDocument(isModern);
-            if (JsonSchema.Parse(reader, []).FindIncompatibilities(JsonSchema.Parse(writer, [])).Count > 0)
+            var (read, written) = (JsonSchema.Parse(reader, []), JsonSchema.Parse(writer, []));
+            if (read.FindIncompatibilities(written, SchemaLimits.MaxComparisonSteps, toleratesOverlap: false).Count > 0)
             {
+                Assert.True((reader + writer).Contains("oneOf") || read.FindIncompatibilities(written).Count > 0, $"{writer}\n{reader}");
                 return false;
             }
 

@@ -88,6 +88,34 @@ public sealed class JsonCompatibilityTests
         Assert.Equal("TYPE_NARROWED.p.a", Compare(Create("a:STRING"), Create("a:INTEGER")));
     }
 
+    [Theory]
+    [InlineData("{CLOSED,type:object,properties:{k:{const:a}@}},{CLOSED,type:object,properties:{k:{const:b}}}", "", ",note:STRING")]
+    [InlineData("{type:object,required:[a],properties:{a:@}},{type:object,required:[b]}", "INTEGER", "NUMBER")]
+    [InlineData("{type:object,required:[a]},{type:object,required:[b]}@", "", ",{type:object,required:[c]}")]
+    [InlineData("{type:array,items:{CLOSED,type:object,properties:{@}}},{type:array,items:STRING}", "", "a:STRING")]
+    [InlineData("{CLOSED,type:object,properties:{a:{}@}},{CLOSED,type:object,properties:{a:{},b:{}@}}", "", ",c:STRING")]
+    public void Branches_of_oneOf_are_compared_in_pairs(string branches, string narrow, string wide)
+    {
+        string Create(string part) => $"{{oneOf:[{branches.Replace("@", part)}]}}";
+        Assert.Equal("", Compare(Create(wide), Create(narrow)));
+        Assert.NotEqual("", Compare(Create(narrow), Create(wide)));
+    }
+
+    [Theory]
+    [InlineData("anyOf"), InlineData("oneOf")]
+    public void Branches_of_a_union_with_many_combinations_are_compared_in_pairs(string keyword)
+    {
+        string Create(string type) =>
+            $"{{type:object,allOf:[{{anyOf:[{Repeat(9, i => $"{{required:[a{i}]}}")}]}}],"
+            + $"{keyword}:[{Repeat(9, i => $"{{required:[k],properties:{{k:{{const:{i}}},v:{type}}}}}")}]}}";
+        Assert.Equal("", Compare(Create("NUMBER"), Create("INTEGER")));
+        Assert.Equal("UNION_NARROWED", Compare(Create("INTEGER"), Create("NUMBER")));
+    }
+
+    [Fact]
+    public void A_branch_that_invalidates_all_values_of_another_is_incompatible() =>
+        Assert.Equal("ONE_OF_OVERLAP", Compare("{oneOf:[INTEGER,STRING,NUMBER]}", "{oneOf:[INTEGER,STRING]}"));
+
     [Fact]
     public void A_discriminated_union_can_gain_a_branch()
     {

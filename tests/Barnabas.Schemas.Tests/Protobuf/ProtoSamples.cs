@@ -94,7 +94,10 @@ internal static class ProtoSamples
     {
         var (again, normalized) = (Parse(schema.Text), Parse(schema.NormalizedText));
         Assert.Equal((schema.Text, schema.NormalizedText, schema.SerializedText), (again.Text, again.NormalizedText, again.SerializedText));
-        Assert.Equal(schema.Text, Parse(schema.SerializedText).Text);
+        var described = Parse(schema.SerializedText);
+        Assert.Equal((schema.CompactText, schema.NormalizedText), (described.CompactText, described.NormalizedText));
+        Assert.Equal(described.Text, Parse(described.SerializedText).Text);
+        Assert.Equal(ListMessages(schema), ListMessages(described));
         Assert.Equal(schema.NormalizedText, normalized.NormalizedText);
         Assert.Equal(ListMessages(schema), ListMessages(normalized));
         Assert.Empty(schema.FindIncompatibilities(normalized));

@@ -44,6 +44,7 @@ public sealed class ProtobufCampaignTests
             catch (InvalidSchemaException e)
             {
                 Assert.StartsWith("line ", e.Message);
+                AssertStableIfTolerated(text);
                 continue;
             }
 
@@ -74,6 +75,20 @@ public sealed class ProtobufCampaignTests
         }
 
         Assert.InRange(compatible, Rounds / 5, Rounds * 4 / 5);
+    }
+
+    private static void AssertStableIfTolerated(string text)
+    {
+        try
+        {
+            text = ProtobufSchema.Parse(text, [], isStored: true).Text;
+        }
+        catch (InvalidSchemaException)
+        {
+            return;
+        }
+
+        Assert.Equal(text, ProtobufSchema.Parse(text, [], isStored: true).Text);
     }
 
     private T Pick<T>(T[] items) => items[_random.Next(items.Length)];

@@ -20,10 +20,26 @@ public sealed class ProtobufCompatibilityTests
     [InlineData("M a = 1;", "A a = 1; message A {}", "M.a FIELD_NAMED_TYPE_CHANGED")]
     [InlineData("repeated bool a = 1;", "bool a = 1;", "M.a FIELD_NUMERIC_LABEL_CHANGED")]
     [InlineData("oneof o { M a = 1; M b = 2; }", "oneof o { M a = 1; }", "M.b ONEOF_FIELD_REMOVED")]
+    [InlineData("oneof o { M a = 1; M b = 2; }", "oneof renamed { M a = 1; }", "M.b ONEOF_FIELD_REMOVED")]
+    [InlineData("oneof o { M a = 1; M b = 2; }", "oneof o { M a = 1; } M b = 2;", "")]
+    [InlineData("oneof o { M a = 1; M b = 2; }", "oneof o { M a = 1; } oneof p { M b = 2; }", "")]
     [InlineData("M a = 1; M b = 2;", "oneof o { M a = 1; M b = 2; }", "M.o MULTIPLE_FIELDS_MOVED_TO_ONEOF")]
     [InlineData("oneof o { M a = 1; } M b = 2;", "oneof o { M a = 1; M b = 2; }", "M.o FIELD_MOVED_TO_EXISTING_ONEOF")]
     public void A_changed_message_breaks_the_expected_rule(string writer, string reader, string expected) =>
         A_changed_file_breaks_the_expected_rule($"{Proto3} message M {{ {writer} }}", $"{Proto3} message M {{ {reader} }}", expected);
+
+    [Theory]
+    [InlineData("int32", ""), InlineData("string", "FIELD_SCALAR_KIND_CHANGED")]
+    public void A_type_that_moves_to_another_package_is_compared_by_its_fields(string type, string expected)
+    {
+        Assert.Equal(expected, string.Concat(Create("b.c", type).FindIncompatibilities(Create("a", "int32")).Select(found => found.Rule)));
+
+        static ParsedSchema Create(string package, string type) =>
+            Parse(
+                $"{Proto3} import 't'; message M {{ {package}.T t = 1; }}",
+                [new("t", Parse($"{Proto3} package {package}; message T {{ {type} a = 1; }}"))]
+            );
+    }
 
     [Theory]
     [InlineData("package a;", "package b;", "package PACKAGE_CHANGED")]

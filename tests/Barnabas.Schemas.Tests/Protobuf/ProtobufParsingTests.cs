@@ -25,7 +25,7 @@ public sealed class ProtobufParsingTests
         var schema = Parse(All[sample]);
         Assert.Contains(expected, schema.Text);
         AssertStable(schema);
-        Assert.Equal(schema.Text, Parse(Build(schema).ToProto().ToByteString().ToBase64()).Text);
+        Assert.Equal(schema.Text, Parse(Build(schema).ToProto().ToByteString().ToBase64()).CompactText);
     }
 
     [Fact]

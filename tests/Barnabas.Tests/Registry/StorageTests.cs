@@ -369,6 +369,7 @@ public sealed class StorageTests() : RegistryNode("log.cleaner.backoff.ms=10", "
     {
         CreateTopic();
         static string Break(string fields) => Avro(fields).Replace(":0}]", ":null}]");
+        Write("""{"keytype":"CONFIG","subject":null,"magic":0}""", """{"validateNewSchemas":true}""");
         WriteSchema("s", 1, Break("a"));
         WriteSchema("spaced", 2, """{ "type": "int" }""");
 

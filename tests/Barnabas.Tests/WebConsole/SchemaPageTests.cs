@@ -187,6 +187,18 @@ public sealed class SchemaPageTests
         }
     }
 
+    [Fact]
+    public async Task Registry_of_another_cluster_causes_a_warning()
+    {
+        await using var other = await TestConsole.StartAsync([], hasRegistry: true);
+        await using var console = await TestConsole.StartAsync([], options =>
+            options.WithExternalRegistry(other.Registry.Url, RegistryConnection.ReadSettings(null))
+        );
+        using var browser = console.CreateBrowser();
+
+        Assert.Contains("but the brokers belong to", (await browser.GetAsync("schemas")).Text);
+    }
+
     [PeerFact(Need.Linux)]
     public async Task Registry_without_authentication_is_hidden_from_visitors_who_sign_in()
     {

@@ -135,7 +135,7 @@ internal sealed class ConsumeCommand
         var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
             ? RecordPosition.Parse(_from.Name, start)
             : null;
-        using var catalog = _registry.Open(parsed, _decode);
+        using var catalog = await _registry.OpenAsync(parsed, [_decode], cancellationToken).ConfigureAwait(false);
         var decoder = catalog is null ? null : new OutputDecoder(catalog);
         if (parsed.GetValue(_share.Share))
         {

@@ -152,7 +152,7 @@ internal sealed class ProduceCommand
         KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
         var paths = parsed.GetValue(_files) is { Length: > 0 } named ? named : ["-"];
         Array.ForEach(paths, InputFile.CheckExists);
-        using var catalog = _registry.Open(parsed, _values.Subject, _keys.Subject);
+        using var catalog = await _registry.OpenAsync(parsed, [_values.Subject, _keys.Subject], cancellationToken).ConfigureAwait(false);
         var encodeKey = await _keys.OpenAsync(parsed, catalog, cancellationToken).ConfigureAwait(false);
         var encodeValue = await _values.OpenAsync(parsed, catalog, cancellationToken).ConfigureAwait(false);
         var options = await ReadProducerOptionsAsync(parsed, cancellationToken).ConfigureAwait(false);

@@ -146,9 +146,9 @@ internal sealed class ImportPlan(RegistryClient client, RegistryExport target, b
                 Validate(subject, value, Settings.ParseLevel);
                 Steps.Add(new($"set level {value}", subject, token => client.SetLevelAsync(subject, value, token)));
             }
-            else if (key == Settings.NormalizeField && bool.TryParse(value, out var normalizes))
+            else if (Settings.Flags.Contains(key) && bool.TryParse(value, out var isSet))
             {
-                Steps.Add(new($"set normalize {value}", subject, token => client.SetNormalizeAsync(subject, normalizes, token)));
+                Steps.Add(new($"set {key} {value}", subject, token => client.SetFlagAsync(subject, key, isSet, token)));
             }
             else
             {

@@ -16,7 +16,7 @@ internal static class RegistryConnection
         Variable = "BARNABAS_REGISTRY",
         DefaultUrl = "http://127.0.0.1:8081";
 
-    public static ClientSettings ReadSettings(string? file) => new(null, file, [], ClientKinds.AdminOnly);
+    public static ClientSettings ReadSettings(string? file, string? brokers = null) => new(brokers, file, [], ClientKinds.AdminOnly);
 
     public static (string Urls, string Origin) Choose(string? option, ClientSettings settings, string? variable) =>
         (option, settings.Find(ClientSettings.RegistryUrlKey), variable) switch
@@ -26,7 +26,7 @@ internal static class RegistryConnection
             (_, _, { Length: > 0 } urls) => (urls, Variable),
             _ when BrokerAddress.TryParseList(settings.Brokers, out var brokers, out _) && brokers.All(IsLocal) => (
                 DefaultUrl,
-                "the default"
+                ClientSettings.DefaultOrigin
             ),
             _ => throw new ArgumentException(
                 $"{settings.Origin} names the cluster {settings.Brokers}, but no registry; "

@@ -32,18 +32,26 @@ internal static class SchemaCommands
             Description = "Client settings, such as TLS and SASL, in the format of Kafka's tools",
             HelpName = "client.properties",
         };
+        var brokers = new Option<string?>(ConnectionOptions.BrokerOptions[0], [.. ConnectionOptions.BrokerOptions.Skip(1)])
+        {
+            Description = "The bootstrap servers of the cluster that the registry should belong to",
+            HelpName = "HOST:PORT",
+        };
         command.Add(url);
+        command.Add(brokers);
         command.Add(file);
         command.SetCheckedAction(
             async (parsed, cancellationToken) =>
             {
-                var settings = RegistryConnection.ReadSettings(parsed.GetValue(file));
+                var settings = RegistryConnection.ReadSettings(parsed.GetValue(file), parsed.GetValue(brokers));
                 var (urls, origin) = RegistryConnection.Choose(
                     parsed.GetValue(url),
                     settings,
                     Environment.GetEnvironmentVariable(RegistryConnection.Variable)
                 );
-                using var client = RegistryConnection.Open(urls, origin, settings);
+                var locator = new RegistryLocator(settings, warning => ErrorOutput.Report(warning));
+                (var transport, urls, origin) = await locator.OpenAsync(urls, origin, cancellationToken).ConfigureAwait(false);
+                using var client = new RegistryClient(transport);
                 if (command.Options.Any(option => option.Name == "--execute"))
                 {
                     Console.Error.WriteLine($"Registry at {Terminal.Escape(urls)} (from {origin})");

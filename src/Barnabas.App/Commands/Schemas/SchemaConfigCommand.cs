@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Client.Schemas;
 using Barnabas.Registry.Rules;
 
@@ -24,12 +25,18 @@ internal static class SchemaConfigCommand
             Description = "Set the mode, such as READONLY; 'default' resets it",
             HelpName = "MODE",
         };
+        var validate = new Option<string?>("--validate-new-schemas")
+        {
+            Description = "With true, reject every fault in a new schema; with false, also accept invalid Avro names",
+            HelpName = "BOOLEAN",
+        }.OneOf("true", "false");
         var force = new Option<bool>("--force") { Description = "Allow the mode IMPORT although schemas exist" };
         var command = new Command("config", "Show or change the level and the mode of a subject, or the global ones")
         {
             name,
             levelOption,
             modeOption,
+            validate,
             force,
             format,
         };
@@ -44,9 +51,20 @@ internal static class SchemaConfigCommand
 
                 // The level can change only while the mode allows writes.
                 var isModeFirst = mode is Default or Settings.ReadWrite or Settings.Import;
-                await (isModeFirst ? ChangeModeAsync() : ChangeLevelAsync()).ConfigureAwait(false);
-                await (isModeFirst ? ChangeLevelAsync() : ChangeModeAsync()).ConfigureAwait(false);
+                await (isModeFirst ? ChangeModeAsync() : ChangeConfigAsync()).ConfigureAwait(false);
+                await (isModeFirst ? ChangeConfigAsync() : ChangeModeAsync()).ConfigureAwait(false);
                 (await DescribeAsync(client, subject, cancellationToken).ConfigureAwait(false)).Print(parsed, format);
+
+                async Task ChangeConfigAsync()
+                {
+                    await ChangeLevelAsync().ConfigureAwait(false);
+                    if (parsed.GetValue(validate) is { } value)
+                    {
+                        await client
+                            .SetFlagAsync(subject, Settings.ValidateField, bool.Parse(value), cancellationToken)
+                            .ConfigureAwait(false);
+                    }
+                }
 
                 Task ChangeLevelAsync() =>
                     level switch
@@ -91,6 +109,11 @@ internal static class SchemaConfigCommand
         var table = new Table("setting", "value", "source");
         Add("level", own.Find(Settings.LevelField), global.Find(Settings.LevelField));
         Add("mode", global.Mode == SubjectSettings.ReadOnlyOverride ? null : own.Mode, global.Mode);
+        if ((own.Find(Settings.ValidateField) ?? global.Find(Settings.ValidateField)) is not null)
+        {
+            Add(Settings.ValidateField, own.Find(Settings.ValidateField), global.Find(Settings.ValidateField));
+        }
+
         return table;
 
         void Add(string name, string? value, string? inherited) =>

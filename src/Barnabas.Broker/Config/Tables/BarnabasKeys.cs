@@ -97,6 +97,10 @@ internal static class BarnabasKeys
             Whether each value that is not null must have the ID of a schema that is registered under the subject TOPIC-value.
         barnabas.schema.validation.payload | boolean | false | -
             Whether the keys and values that need a schema ID must also match their Avro or Protobuf schema.
+        barnabas.schema.strategy.key | string | null | - | [io.confluent.kafka.serializers.subject.TopicNameStrategy]
+            How schema validation names the subject of the keys. Only TOPIC-key is supported.
+        barnabas.schema.strategy.value | string | null | - | [io.confluent.kafka.serializers.subject.TopicNameStrategy]
+            How schema validation names the subject of the values. Only TOPIC-value is supported.
         barnabas.tier.history | string | null | - internal | [ended, compacted]
             The controller's note on a topic that is no longer tiered. Clients cannot change it.
         barnabas.schedule.target | string | null | -

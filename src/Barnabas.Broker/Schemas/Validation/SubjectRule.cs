@@ -111,6 +111,8 @@ internal sealed class SubjectRule(SchemaValidation validation, string topic, boo
         public bool Contains(int id) => id == _latestId || _byId.ContainsKey(id);
 
         public SchemaVersion? Find(in SchemaTag tag) =>
-            (tag.Guid is { } guid ? _byGuid.TryGetValue(guid, out var version) : _byId.TryGetValue(tag.Id, out version)) ? version : null;
+            tag.Guid is { } guid
+                ? _byGuid.GetValueOrDefault(guid) ?? ForeignGuids.Find(_byGuid.Values, guid)
+                : _byId.GetValueOrDefault(tag.Id);
     }
 }

@@ -12,7 +12,7 @@ internal sealed class ValidatedTopicPolicy : TopicPolicy
     public override bool MustDecide(MetadataImage image, string topic, ConfigChange change) =>
         change.Kind == ConfigChangeKind.Delete
         && ValidationKeys.GetStoredName(change.Key) is var key
-        && ValidationKeys.All.Contains(key)
+        && (ValidationKeys.All.Contains(key) || key is ValidationKeys.KeyStrategy or ValidationKeys.ValueStrategy)
         && image.Configs.Find(new(ConfigKind.Topic, topic), key) is not null;
 
     /// <inheritdoc/>

@@ -18,7 +18,10 @@ public sealed class SchemaRecordCommandTests(CommandShell shell) : SchemaCommand
         File.WriteAllText(Path.Join(shell.Folder, "order.avsc"), Snippets.In("docs/operate/schema-records.md", "json")[0]);
         var lines = Snippets.In("docs/operate/schema-records.md", "console").SelectMany(Snippets.Commands).ToLookup(line => line[0] == '$');
 
-        var result = await RunScriptAsync($"exec 2>&1\n{string.Join('\n', lines[true].Select(line => line[2..]))}");
+        var result = await RunScriptAsync(
+            $"exec 2>&1\nexport KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:{Node.Port}\n"
+                + $"{string.Join('\n', lines[true].Select(line => line[2..]))}"
+        );
 
         Assert.Equal(lines[false], result.Lines);
     }
@@ -125,6 +128,25 @@ public sealed class SchemaRecordCommandTests(CommandShell shell) : SchemaCommand
         await running;
 
         Assert.DoesNotContain(1, await shell.GetCommittedOffsetsAsync(topic));
+    }
+
+    [Fact]
+    public async Task Named_registry_of_another_cluster_causes_a_warning()
+    {
+        const string Warning = "but the brokers belong to";
+        var topic = await shell.CreateTopicAsync();
+        await Registry.RegisterAsync("s", TestRegistry.Avro("A"));
+
+        Assert.Contains(Warning, await ProduceAsync($"{topic} --schema s", """{"a":1}"""));
+        Assert.Contains(
+            Warning,
+            await shell.SucceedAsync($"consume {topic} --from start --exit --decode --where value.a>1 --registry {Registry.Url}")
+        );
+        Assert.Contains(Warning, await shell.SucceedAsync($"schema list --registry http://{shell.ClosedAddress},{Registry.Url}"));
+        await RunAsync($"list -b {shell.ClosedAddress}", "cannot verify");
+        Assert.Empty(
+            (await InProcessCommands.RunAsync(["schema", "list", "-b", $"127.0.0.1:{Node.Port}", "--registry", Registry.Url])).Errors
+        );
     }
 
     [Fact]

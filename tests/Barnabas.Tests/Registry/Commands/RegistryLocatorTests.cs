@@ -1,0 +1,54 @@
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Schemas;
+using Barnabas.Client.Schemas;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Registry.Decoding;
+
+namespace Barnabas.Tests.Registry.Commands;
+
+/// <summary>Tests the default registry of the commands. The registry of the base class takes the place of port 8081.</summary>
+public sealed class RegistryLocatorTests : RegistryNode
+{
+    private readonly List<string> _warnings = [];
+
+    [Fact]
+    public async Task Default_of_another_cluster_is_rejected_once_the_cluster_has_its_own_schemas()
+    {
+        await using var other = TestNode.With(["data"], []);
+        await other.Start();
+        await ListAsync(Node, Registry.Url);
+        await ListAsync(other, Registry.Url);
+        Assert.Contains("but the brokers belong to", Assert.Single(_warnings));
+
+        await using var own = new TestRegistry(other.Running);
+        await own.RegisterAsync("own", TestRegistry.Avro("a"));
+
+        Assert.Contains("--registry", (await Assert.ThrowsAsync<IOException>(() => ListAsync(other, Registry.Url))).Message);
+    }
+
+    [Fact]
+    public async Task Configured_port_replaces_the_default_unless_it_leads_to_another_cluster()
+    {
+        using var configured = new StubRegistry();
+        configured.Responses["/subjects"] = """["own"]""";
+        await using var other = TestNode.With(["data"], [$"barnabas.registry.listen={new Uri(configured.Url).Port}"]);
+        await other.Start();
+        await using var own = new TestRegistry(other.Running);
+
+        // Without the route, the registry resembles that of an earlier release.
+        Assert.Equal(["own"], await ListAsync(other, Registry.Url));
+        configured.Responses["/v1/metadata/id"] = (await own.SendAsync("GET /v1/metadata/id")).Text;
+        Assert.Equal(["own"], await ListAsync(other, Registry.Url));
+        Assert.Contains("cannot verify", Assert.Single(_warnings));
+
+        configured.Responses["/v1/metadata/id"] = (await Registry.SendAsync("GET /v1/metadata/id")).Text;
+        await Assert.ThrowsAsync<IOException>(() => ListAsync(other, Registry.Url));
+    }
+
+    private async Task<string[]> ListAsync(TestNode node, string defaultUrl)
+    {
+        var locator = new RegistryLocator(RegistryConnection.ReadSettings(null, $"127.0.0.1:{node.Port}"), _warnings.Add);
+        using var client = new RegistryClient((await locator.OpenAsync(defaultUrl, ClientSettings.DefaultOrigin, default)).Transport);
+        return await client.ListSubjectsAsync(includesDeleted: false, default);
+    }
+}
