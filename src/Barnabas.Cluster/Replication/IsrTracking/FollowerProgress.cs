@@ -155,9 +155,12 @@ internal sealed class FollowerProgress(Replica replica)
         Find(follower.Id) is { } found
         && (
             found.Epoch == follower.Epoch
-                ? found.Start == startOffset && found.End == endOffset
+                ? found.Start == startOffset && found.End == endOffset && !found.IsUnconfirmed
                 : follower.Epoch >= 0 && follower.Epoch < found.Epoch
         );
+
+    /// <summary>Returns a follower's log end offset, or -1 if unknown.</summary>
+    public long GetEndOffset(int followerId) => Find(followerId)?.End ?? -1;
 
     /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
     public long GetStartOffset(int followerId) => Find(followerId)?.Start ?? -1;
@@ -202,7 +205,7 @@ internal sealed class FollowerProgress(Replica replica)
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
         foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0))
         {
-            if (CheckEligible(follower))
+            if (CheckEligible(follower) && CheckFetching(follower))
             {
                 TryPropose(follower.Id);
             }
@@ -282,6 +285,20 @@ internal sealed class FollowerProgress(Replica replica)
         return isEligible;
     }
 
+    // A position does not prove that its follower still fetches, and that of an idle partition is recorded only once. The follower's
+    // session therefore applies an old position again with its next fetch, which requests another check.
+    private bool CheckFetching(Follower follower)
+    {
+        if (replica.Shard.Loop.NowUs - follower.LastFetchUs <= Math.Min(MaxNearlyInSyncUs, replica.Shard.MaxLagMs * 1000))
+        {
+            return true;
+        }
+
+        follower.IsUnconfirmed = true;
+        replica.Watches.Notify(concernsConsumers: false, wakesFollowers: false);
+        return false;
+    }
+
     private Follower GetOrAdd(int followerId)
     {
         if (Find(followerId) is not { } follower)
@@ -313,9 +330,6 @@ internal sealed class FollowerProgress(Replica replica)
 
     private long GetBrokerEpoch(int followerId) => Find(followerId)?.Epoch ?? -1;
 
-    // Returns a follower's log end offset, or -1 if unknown.
-    private long GetEndOffset(int followerId) => Find(followerId)?.End ?? -1;
-
     /// <summary>A follower that the leader has proposed for the ISR, with the epochs of that proposal.</summary>
     private readonly record struct JoiningFollower(int Id, long BrokerEpoch, int PartitionEpoch);
 
@@ -339,7 +353,14 @@ internal sealed class FollowerProgress(Replica replica)
 
         public long Start => Volatile.Read(ref _start);
 
-        /// <summary>The time of the last fetch with a new position.</summary>
+        /// <summary>Whether the next fetch must be recorded even if its position is unchanged. Any thread may read it.</summary>
+        public bool IsUnconfirmed
+        {
+            get => Volatile.Read(ref field);
+            set => Volatile.Write(ref field, value);
+        }
+
+        /// <summary>The time of the last recorded fetch.</summary>
         public long LastFetchUs { get; private set; }
 
         /// <summary>
@@ -360,6 +381,7 @@ internal sealed class FollowerProgress(Replica replica)
                 : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs)
                 : CaughtUpUs;
             LastFetchUs = nowUs;
+            IsUnconfirmed = false;
             _leaderEndOffset = leaderEndOffset;
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);

@@ -83,6 +83,24 @@ public sealed class FollowerPositionTests : IAsyncDisposable
         Assert.Equal(0, GetRecordedEnd(2));
     }
 
+    [Fact]
+    public async Task Idle_position_that_is_too_old_for_the_ISR_is_confirmed_by_the_next_fetch_of_its_session()
+    {
+        var session = new OutgoingFetchSession();
+        Poll(session, (2, 2), (0, 1));
+        Poll(session, (2, 2));
+        await _server.OnShard(0, replica =>
+        {
+            // With a negative limit, every fetch is too old.
+            replica.Shard.MaxLagMs = -1;
+            replica.ProposeIsr();
+        });
+        var start = Leader.Followers.GetStartOffset(2);
+        Assert.False(Leader.Followers.HasRecorded((2, 2), start, 1));
+        Poll(session, (2, 2));
+        Assert.True(Leader.Followers.HasRecorded((2, 2), start, 1));
+    }
+
     public ValueTask DisposeAsync()
     {
         _client.Dispose();

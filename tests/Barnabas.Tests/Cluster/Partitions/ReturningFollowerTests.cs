@@ -134,6 +134,23 @@ public sealed class ReturningFollowerTests : IDisposable
         _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Silent_follower_at_the_high_watermark_is_proposed_only_after_its_next_fetch(bool isIdle)
+    {
+        Fetch(2);
+        _fixture.UpdateState(state => state with { ReplicaCount = 2, Config = state.Config with { MinInsyncReplicas = 2 } });
+        if (!isIdle)
+        {
+            _fixture.Append(committed: false);
+        }
+
+        _fixture.Advance(30_000);
+        Assert.Equal(2, _fixture.View.HighWatermark);
+        _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
+        Fetch(2);
+        _fixture.Turn(() => Assert.NotNull(_fixture.Replica.ProposeIsr()));
+    }
+
     public void Dispose() => _fixture.Dispose();
 
     private void CheckIsrWhileFenced()
