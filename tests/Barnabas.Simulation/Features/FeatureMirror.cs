@@ -19,6 +19,7 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
 {
     public const string Planned = "planned promotion",
         Forced = "forced promotion",
+        Detached = "detached topic",
         Overtaken = "mirror overtaken by a deletion",
         Truncated = "failback by truncation",
         CopiedAgain = "failback by a new copy";
@@ -54,10 +55,16 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         east.Cluster.Faults.Add(_isForced ? Forced : Planned);
         MirrorChecker.VerifyOffsets(east.Cluster, west.Cluster, FindSettings(west, WholeClusterWorld.Topic)!);
 
+        var promoted = Plan.Topics.ToDictionary(topic => topic, topic => FindSettings(west, topic)!);
+        if (!Plan.Has(Feature.Failback) && !Plan.Has(Feature.ScheduleTopic))
+        {
+            Detach(operators[WholeClusterWorld.Topic]);
+        }
+
         west.StartWriters();
         west.RunRound();
         west.StopWriters();
-        Array.ForEach(Plan.Topics, topic => MirrorChecker.VerifyPromotion(west, topic, FindSettings(west, topic)!));
+        Array.ForEach(Plan.Topics, topic => MirrorChecker.VerifyPromotion(west, topic, promoted[topic]));
         west.Drain(_isForced);
         east.Drain(isForced: false);
         if (Plan.Has(Feature.Failback))
@@ -169,6 +176,15 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
                 each.SetState(MirrorState.Promoting, (MirrorTopicSettings.ForcedKey, _isForced ? "true" : null));
             });
         }
+    }
+
+    // The next round's crashes and moves then rebuild the producer state without the mirror keys.
+    private void Detach(MirrorOperator main)
+    {
+        main.SetMirror([.. GetKeys(east).Select(key => (key.Item1, (string?)null)), (MirrorKeys.ClusterId, null)]);
+        main.Detach();
+        west.Cluster.RunUntil(() => main.IsDone && FindSettings(west, WholeClusterWorld.Topic) is null, "the topic is detached");
+        west.Cluster.Faults.Add(Detached);
     }
 
     private void FailBack()

@@ -34,6 +34,7 @@ public sealed class FeatureTests(ITestOutputHelper output)
             FeatureMirror.Forced,
             MirrorChecker.TransactionAborted
         );
+        Assert.True(SeedRange.IsReduced || results.Exists(result => result.Faults.ContainsKey(FeatureMirror.Detached)), "No seed detached");
         var missing = FeaturePairs.Permitted.Where(pair => !results.Exists(result => result.Faults.ContainsKey(pair))).ToList();
         Assert.True(SeedRange.IsReduced || missing.Count == 0, $"These pairs never met on a partition: {string.Join(", ", missing)}");
     }

@@ -40,6 +40,9 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
             }
         );
 
+    /// <summary>Removes the mirror keys of a promoted topic whose mirror is deleted.</summary>
+    public void Detach() => Set(new ConfigResource(ConfigKind.Topic, topic), [(MirrorTopicSettings.NameKey, null)]);
+
     /// <summary>Waits for a condition outside the cluster.</summary>
     public void Await(Func<bool> condition) => _steps.Enqueue(() => Continue(condition()));
 

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.Topics;
 using Barnabas.Log;
@@ -70,6 +71,15 @@ internal sealed class LiveConfig : IMetadataSubscriber
     public LogConfig GetLogConfig(MetadataImage image, string topic)
     {
         var log = Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log;
+
+        // A topic that has joined a mirror again has the ends of its next promotion instead.
+        log =
+            log.Mirror is null && DetachedTopics.GetPromotedEnds(image, topic) is [_, ..] ends
+                ? log with
+                {
+                    ProducerResetOffsets = ends,
+                }
+                : log;
 
         // The broker's log.retention.bytes would otherwise delete the positions of idle share groups. The coordinator trims this topic.
         log = topic == SharePartitionKey.StateTopic ? log with { RetentionBytes = -1 } : log;

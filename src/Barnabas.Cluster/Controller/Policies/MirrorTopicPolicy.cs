@@ -37,6 +37,14 @@ internal sealed class MirrorTopicPolicy : TopicPolicy
             ProducerIdBlocks.EnterClusterRange(request.Current, controller.Settings.ClusterId, decision);
         }
 
+        if (resource.Kind == ConfigKind.Topic && !after.ContainsKey(StateKey) && Read(before.Find) is { } detached)
+        {
+            foreach (var record in DetachedTopics.Store(controller.Image.Topics.Find(resource.Name)!.Id, detached.PromotedEnds))
+            {
+                decision.Add(record);
+            }
+        }
+
         // With new leader epochs, no follower fetches a batch after the promoted end without knowing that offset, and no offset is written
         // twice in one epoch after a truncation.
         var state = ParseState(after.GetValueOrDefault(StateKey));
@@ -48,7 +56,7 @@ internal sealed class MirrorTopicPolicy : TopicPolicy
     }
 
     /// <summary>Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.</summary>
-    public override bool ManagesKey(string key) => IsMirrorKey(key);
+    public override bool ManagesKey(string key) => IsMirrorKey(key) || key.StartsWith(DetachedTopics.Prefix, StringComparison.Ordinal);
 
     /// <inheritdoc/>
     public override ApiError CheckGrowthByClient(MetadataImage image, string topic) =>

@@ -109,6 +109,11 @@ public static class TopicDeletion
             {
                 decision.Add(ImageRecords.CreateBackup(topic.Id, backup.Key, null));
             }
+
+            foreach (var record in DetachedTopics.Remove(stateMachine.Image, topic))
+            {
+                decision.Add(record);
+            }
         }
 
         return ApiError.None;

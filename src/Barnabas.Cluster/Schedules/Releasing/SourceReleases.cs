@@ -19,7 +19,7 @@ internal sealed class SourceReleases(ScheduleLeader leader)
     private Uuid _targetId;
     private long _sinceMs;
 
-    private long PromotedEnd => leader.Replica.State.Config.Mirror?.GetPromotedEnd(leader.Replica.Partition.Partition) ?? -1;
+    private long PromotedEnd => leader.Replica.State.Config.ProducerResetOffsets.ElementAtOrDefault(leader.Replica.Partition.Partition);
 
     /// <summary>Returns whether the source has opened a release, so that a local producer may have the same producer ID.</summary>
     public bool HasOpened(ScheduleRelease release) => release.Offset < PromotedEnd;
