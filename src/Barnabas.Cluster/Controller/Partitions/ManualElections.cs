@@ -92,8 +92,6 @@ public static class ManualElections
     {
         var partition = topic.Partitions[index];
         var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
-
-        // kafka-leader-election prints the last two messages to standard output, so they are Kafka's.
         if (hasLeader)
         {
             return new ApiError(ErrorCode.ElectionNotNeeded, "The partition already has a suitable leader.");
@@ -103,11 +101,17 @@ public static class ManualElections
         {
             return election.ElectPreferred(topic, index, decision)
                 ? ApiError.None
-                : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.");
+                : new ApiError(
+                    ErrorCode.PreferredLeaderNotAvailable,
+                    $"Broker {partition.Replicas[0]} is offline or outside the ISR. Start it, and retry once it has caught up."
+                );
         }
 
         return election.ElectUnclean(topic, index, decision)
             ? ApiError.None
-            : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
+            : new ApiError(
+                ErrorCode.EligibleLeadersNotAvailable,
+                $"No replica is online. Start one of the brokers {string.Join(", ", partition.Replicas)}, and retry."
+            );
     }
 }

@@ -105,7 +105,8 @@ public static class PartitionReassignments
                 );
         }
 
-        var error = ReplicaPlacement.Validate(image, replicas, null, partition.Replicas.AsSpan());
+        var expected = new ReplicaLists(requested.PartitionIndex, 1, replicas.Count) { CurrentBrokers = partition.Replicas };
+        var error = expected.Validate(image, [(requested.PartitionIndex, replicas)]);
         error = error.IsNone ? TopicPolicy.FindError(policy => policy.CheckReassignment(image, name, partition, replicas)) : error;
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
         if (error.IsNone && !mayChangeFactor && replicas.Count != factor)

@@ -86,7 +86,11 @@ public static class ScramChanges
 
             errors[user] =
                 !stateMachine.Image.Features.MetadataVersion.HasScram
-                    ? new ApiError(ErrorCode.UnsupportedVersion, "The current metadata version does not support SCRAM")
+                    ? new ApiError(
+                        ErrorCode.UnsupportedVersion,
+                        $"metadata.version {stateMachine.Image.Features.MetadataVersion.Level} cannot store SCRAM credentials. "
+                            + "Upgrade it to 3.5-IV2 or later."
+                    )
                 : Validate(user, mechanism) is { IsNone: false } error ? error
                 : validateChange();
         }
@@ -133,19 +137,21 @@ public static class ScramChanges
 
     private static ApiError Validate(string user, sbyte mechanism) =>
         user.Length == 0 ? new ApiError(ErrorCode.UnacceptableCredential, "The credential has no user. Name one.")
-        : ScramHash.Find(mechanism) is null ? new ApiError(ErrorCode.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+        : ScramHash.Find(mechanism) is null
+            ? new ApiError(
+                ErrorCode.UnsupportedSaslMechanism,
+                $"No mechanism has the type {mechanism}. Use 1 for SCRAM-SHA-256, or 2 for SCRAM-SHA-512."
+            )
         : ApiError.None;
 
     private static ApiError Validate(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion)
     {
-        if (upsertion.Iterations < ScramHash.MinIterations)
+        if (upsertion.Iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations)
         {
-            return new ApiError(ErrorCode.UnacceptableCredential, "Too few iterations");
-        }
-
-        if (upsertion.Iterations > ScramHash.MaxIterations)
-        {
-            return new ApiError(ErrorCode.UnacceptableCredential, "Too many iterations");
+            return new ApiError(
+                ErrorCode.UnacceptableCredential,
+                $"The credential has {upsertion.Iterations} iterations. Use {ScramHash.MinIterations} to {ScramHash.MaxIterations}."
+            );
         }
 
         return CryptoLibrary.GetError("the controller cannot store SCRAM credentials: it needs") is { } problem

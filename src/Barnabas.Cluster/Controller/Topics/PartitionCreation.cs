@@ -33,7 +33,7 @@ public static class PartitionCreation
 
             var before = decision.Count;
             var error = isDuplicate
-                ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
+                ? TopicCreation.RepeatedTopic(topic.Name)
                 : Extend(stateMachine, image, request, topic, decision, ref added);
             if (error.IsNone)
             {
@@ -140,10 +140,11 @@ public static class PartitionCreation
     {
         var image = stateMachine.Image;
         var first = topic.Partitions.Length;
-        var placed = new List<List<int>>();
+        var factor = topic.Partitions[0].Replicas.Length;
+        var placed = assignments?.ConvertAll(assignment => assignment.BrokerIds) ?? [];
         var error = assignments is not null
-            ? PlaceManually(image, topic, assignments, count - first, placed)
-            : ReplicaPlacement.Place(image, stateMachine.Settings.Random, count - first, topic.Partitions[0].Replicas.Length, placed);
+            ? new ReplicaLists(first, count - first, factor).Validate(image, [.. placed.Select((brokers, i) => (first + i, brokers))])
+            : ReplicaPlacement.Place(image, stateMachine.Settings.Random, count - first, factor, placed);
         for (var i = 0; error.IsNone && i < placed.Count; i++)
         {
             if (ReplicaPlacement.NewPartition(image, topic.Id, first + i, placed[i]) is { } record)
@@ -156,35 +157,5 @@ public static class PartitionCreation
         }
 
         return error;
-    }
-
-    private static ApiError PlaceManually(
-        MetadataImage image,
-        TopicImage topic,
-        List<CreatePartitionsRequest.CreatePartitionsAssignment> assignments,
-        int additional,
-        List<List<int>> placed
-    )
-    {
-        if (assignments.Count != additional)
-        {
-            return new ApiError(
-                ErrorCode.InvalidReplicaAssignment,
-                $"The number of replica lists is {assignments.Count}. Give {additional}: one for each new partition."
-            );
-        }
-
-        foreach (var assignment in assignments)
-        {
-            var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, topic.Partitions[0].Replicas.Length);
-            if (!error.IsNone)
-            {
-                return error;
-            }
-
-            placed.Add(assignment.BrokerIds);
-        }
-
-        return ApiError.None;
     }
 }

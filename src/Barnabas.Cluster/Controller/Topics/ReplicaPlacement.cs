@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Chooses and validates the replicas of new partitions. Stateless.</summary>
+/// <summary>Chooses the replicas of new partitions. Stateless.</summary>
 internal static class ReplicaPlacement
 {
     private const string NoUsableBrokers = "No broker can take a new replica. Start a broker, or uncordon a log directory.";
@@ -59,41 +59,6 @@ internal static class ReplicaPlacement
     {
         var resource = new ConfigResource(ConfigKind.Broker, broker.Id.ToString(CultureInfo.InvariantCulture));
         return broker.IsFullyCordoned || image.Configs.Find(resource, "cordoned.log.dirs")?.Trim() == "*";
-    }
-
-    /// <summary>Validates the manual replica assignment of one partition, whose replicas in <paramref name="current"/> may stay.</summary>
-    public static ApiError Validate(MetadataImage image, List<int> replicas, int? replicationFactor, ReadOnlySpan<int> current = default)
-    {
-        if (replicas.Count == 0)
-        {
-            return Invalid("A partition has no replicas. Assign at least one broker to it.");
-        }
-
-        var sorted = replicas.Order().ToList();
-        for (var i = 0; i < sorted.Count; i++)
-        {
-            if (image.Brokers.Find(sorted[i]) is not { } broker)
-            {
-                return Invalid($"Broker {sorted[i]} is not in the cluster. Assign replicas only to registered brokers.");
-            }
-
-            if (!current.Contains(broker.Id) && IsCordoned(image, broker))
-            {
-                return Invalid(
-                    $"Broker {broker.Id} accepts no new replica, because it is cordoned. Choose another broker, or remove its "
-                        + "cordoned.log.dirs."
-                );
-            }
-
-            if (i > 0 && sorted[i] == sorted[i - 1])
-            {
-                return Invalid($"A replica list repeats broker {sorted[i]}. Put each replica on a different broker.");
-            }
-        }
-
-        return replicationFactor is { } factor && factor != replicas.Count
-            ? Invalid($"Replica lists have different lengths, {factor} and {replicas.Count}. Give every partition the same number.")
-            : ApiError.None;
     }
 
     /// <summary>Creates the record of a new partition, led by its first active replica. Returns null if no replica is active.</summary>

@@ -44,7 +44,7 @@ public static class TopicCreation
         {
             var before = decision.Count;
             var error =
-                duplicates.Contains(topic.Name) ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
+                duplicates.Contains(topic.Name) ? RepeatedTopic(topic.Name)
                 : isExcessive ? ExcessivePartitions
                 : Create(stateMachine, image, names, topic, decision, result, ref created);
             if (error.IsNone)
@@ -64,6 +64,10 @@ public static class TopicCreation
 
         return response;
     }
+
+    /// <summary>The error for a topic that a request lists more than once.</summary>
+    internal static ApiError RepeatedTopic(string name) =>
+        new(ErrorCode.InvalidRequest, $"The request repeats topic '{name}'. List it once.");
 
     private static string? FindDependency(CreateTopicsRequest.CreatableTopic topic) =>
         TopicPolicy.All.Select(policy => policy.FindDependency(topic)).FirstOrDefault(name => name is not null);
@@ -139,7 +143,7 @@ public static class TopicCreation
     {
         if (name == TopicNames.ClusterMetadata)
         {
-            return new ApiError(ErrorCode.InvalidRequest, $"Creation of internal topic {name} is prohibited.");
+            return new ApiError(ErrorCode.InvalidRequest, $"'{name}' is reserved for the metadata log. Choose another name.");
         }
 
         if (TopicNames.Validate(name) is { } problem)
@@ -218,80 +222,36 @@ public static class TopicCreation
         List<List<int>> placed
     )
     {
-        if (topic.Assignments.Count > 0)
-        {
-            return PlaceManually(image, topic, placed);
-        }
+        var lists = topic.Assignments.ConvertAll(each => (Partition: each.PartitionIndex, Brokers: each.BrokerIds));
+        placed.AddRange(lists.OrderBy(list => list.Partition).Select(list => list.Brokers));
+        int? count = topic.NumPartitions == -1 ? null : topic.NumPartitions;
+        int? factor = topic.ReplicationFactor == -1 ? null : topic.ReplicationFactor;
+        var settings = stateMachine.Settings;
 
-        if (topic.ReplicationFactor is < -1 or 0)
+        // A request gives either lists or numbers. The error codes are those that ReplicaListTests has recorded.
+        return (lists, count, factor) switch
         {
-            return new ApiError(
+            ([], null or > 0, null or > 0) => ReplicaPlacement.Place(
+                image,
+                settings.Random,
+                count ?? defaultPartitions,
+                factor ?? settings.DefaultReplicationFactor,
+                placed
+            ),
+            ([var first, ..], null, null) => new ReplicaLists(0, lists.Count, first.Brokers.Count).Validate(image, lists),
+            ([], _, null or > 0) => new(
+                ErrorCode.InvalidPartitions,
+                "The partition count is below 1. Use 1 or more, or -1 for the default."
+            ),
+            ([], _, _) => new(
                 ErrorCode.InvalidReplicationFactor,
                 "The replication factor is below 1. Use 1 or more, or -1 for the default."
-            );
-        }
-
-        if (topic.NumPartitions is < -1 or 0)
-        {
-            return new ApiError(ErrorCode.InvalidPartitions, "The partition count is below 1. Use 1 or more, or -1 for the default.");
-        }
-
-        var settings = stateMachine.Settings;
-        var partitions = topic.NumPartitions == -1 ? defaultPartitions : topic.NumPartitions;
-        var factor = topic.ReplicationFactor == -1 ? settings.DefaultReplicationFactor : topic.ReplicationFactor;
-        return ReplicaPlacement.Place(image, settings.Random, partitions, factor, placed);
-    }
-
-    private static ApiError PlaceManually(MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
-    {
-        if (topic.ReplicationFactor != -1)
-        {
-            return new ApiError(
+            ),
+            _ => new(
                 ErrorCode.InvalidRequest,
-                "The replica lists already determine the replication factor. Pass -1 as the factor."
-            );
-        }
-
-        if (topic.NumPartitions != -1)
-        {
-            return new ApiError(ErrorCode.InvalidRequest, "The replica lists already determine the partition count. Pass -1 as the count.");
-        }
-
-        var byPartition = new SortedDictionary<int, List<int>>();
-        int? factor = null;
-        foreach (var assignment in topic.Assignments)
-        {
-            if (byPartition.ContainsKey(assignment.PartitionIndex))
-            {
-                return new ApiError(
-                    ErrorCode.InvalidReplicaAssignment,
-                    $"The assignment repeats partition {assignment.PartitionIndex}. List it once."
-                );
-            }
-
-            var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, factor);
-            if (!error.IsNone)
-            {
-                return error;
-            }
-
-            factor = assignment.BrokerIds.Count;
-            byPartition[assignment.PartitionIndex] = assignment.BrokerIds;
-        }
-
-        foreach (var (partition, replicas) in byPartition)
-        {
-            if (partition != placed.Count)
-            {
-                return new ApiError(
-                    ErrorCode.InvalidReplicaAssignment,
-                    "The assignment skips a partition. Number them from 0 without gaps."
-                );
-            }
-
-            placed.Add(replicas);
-        }
-
-        return ApiError.None;
+                $"The request has replica lists, a partition count of {topic.NumPartitions} and a replication factor of "
+                    + $"{topic.ReplicationFactor}. With lists, pass -1 for both numbers."
+            ),
+        };
     }
 }

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Checks that invalid requests get the same error codes and messages as from Kafka 4.3.1.</summary>
+/// <summary>Checks that invalid requests get the error codes of Kafka 4.3.1, and messages with a remedy.</summary>
 public sealed class ControllerValidationTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new() { Disk = new CrashingDisk(new FileDisk()) };
@@ -23,7 +23,7 @@ public sealed class ControllerValidationTests : IDisposable
     [InlineData("a_b", 1, 1, 17, "'a_b' collides with 'a.b', because metric names treat '.' and '_' alike. Choose another name.")]
     [InlineData("", 1, 1, 17, "Topic name is invalid: it is empty. Use at least one character.")]
     [InlineData("..", 1, 1, 17, "Topic name is invalid: '..' is not allowed")]
-    [InlineData("__cluster_metadata", 1, 1, 42, "Creation of internal topic __cluster_metadata is prohibited.")]
+    [InlineData("__cluster_metadata", 1, 1, 42, "'__cluster_metadata' is reserved for the metadata log. Choose another name.")]
     [InlineData("t", 0, 1, 37, "The partition count is below 1. Use 1 or more, or -1 for the default.")]
     [InlineData("t", 1, 0, 38, "The replication factor is below 1. Use 1 or more, or -1 for the default.")]
     [InlineData("t", 10001, 1, 44, "The request creates too many partitions. Split it into smaller requests.")]
@@ -48,11 +48,11 @@ public sealed class ControllerValidationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("0:", "A partition has no replicas. Assign at least one broker to it.")]
-    [InlineData("0:1,1", "A replica list repeats broker 1. Put each replica on a different broker.")]
+    [InlineData("0:", "Partition 0 has 0 replica(s) on 0 broker(s). List 1, each on a different broker.")]
+    [InlineData("0:1,1", "Partition 0 has 2 replica(s) on 1 broker(s). List 2, each on a different broker.")]
     [InlineData("0:9", "Broker 9 is not in the cluster. Assign replicas only to registered brokers.")]
-    [InlineData("0:1 0:1", "The assignment repeats partition 0. List it once.")]
-    [InlineData("0:1 2:1", "The assignment skips a partition. Number them from 0 without gaps.")]
+    [InlineData("0:1 0:1", "The replica list of partition 1 is missing or unexpected. Give one list for each partition from 0 to 1.")]
+    [InlineData("0:1 2:1", "The replica list of partition 1 is missing or unexpected. Give one list for each partition from 0 to 1.")]
     public void Invalid_replica_assignment_is_rejected(string assignments, string message)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
@@ -114,7 +114,7 @@ public sealed class ControllerValidationTests : IDisposable
         var twice = QuorumFixture.CreateTopicRequest("t");
         twice.Topics.Add(twice.Topics[0]);
         var results = _fixture.Send<CreateTopicsResponse>(twice).Topics;
-        Assert.Equal("Duplicate topic name.", Assert.Single(results).ErrorMessage);
+        Assert.Equal("The request repeats topic 't'. List it once.", Assert.Single(results).ErrorMessage);
 
         var validateOnly = QuorumFixture.CreateTopicRequest("t");
         validateOnly.ValidateOnly = true;

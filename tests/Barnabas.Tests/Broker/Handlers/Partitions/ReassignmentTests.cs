@@ -32,8 +32,8 @@ public sealed class ReassignmentTests : IAsyncLifetime
                 (ErrorCode.NoReassignmentInProgress, null),
                 (ErrorCode.UnknownTopicOrPartition, "Unable to find partition x:5."),
                 (ErrorCode.InvalidReplicaAssignment, "Broker 2 is not in the cluster. Assign replicas only to registered brokers."),
-                (ErrorCode.InvalidReplicaAssignment, "A partition has no replicas. Assign at least one broker to it."),
-                (ErrorCode.InvalidReplicaAssignment, "A replica list repeats broker 1. Put each replica on a different broker."),
+                (ErrorCode.InvalidReplicaAssignment, "Partition 1 has 0 replica(s) on 0 broker(s). List 1, each on a different broker."),
+                (ErrorCode.InvalidReplicaAssignment, "Partition 0 has 2 replica(s) on 1 broker(s). List 2, each on a different broker."),
             ],
             Reassign("x", version, (0, [1]), (1, null), (5, [1]), (0, [1, 2]), (1, []), (0, [1, 1]))
         );

@@ -1,0 +1,73 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Cluster.Controller;
+
+/// <summary>Replays requests with replica lists, and compares the error codes with those that Kafka returned.</summary>
+public sealed class ReplicaListTests
+{
+    [Fact]
+    public void Error_codes_match_the_recording()
+    {
+        using var fixture = new QuorumFixture().Format().Start();
+        fixture.Register();
+        fixture.Create("g");
+        Register(fixture, 2);
+        fixture.SendHeartbeat(Register(fixture, 3), heartbeat => heartbeat.BrokerId = 3);
+        var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Cluster/Controller/kafka-4.3.1.replica-lists.txt"));
+        Assert.All(lines.Where(line => line[0] != '#').Select(line => line.Split(' ')), words =>
+            Assert.Equal((ErrorCode)short.Parse(words[0]), Send(fixture, words))
+        );
+    }
+
+    private static long Register(QuorumFixture fixture, int id)
+    {
+        var request = fixture.CreateRegistration();
+        (request.BrokerId, request.IncarnationId, request.LogDirs) = (id, new Uuid(7, (uint)id), [new Uuid(8, (uint)id)]);
+        return fixture.Send<BrokerRegistrationResponse>(request).BrokerEpoch;
+    }
+
+    private static ErrorCode Send(QuorumFixture fixture, string[] words)
+    {
+        var lists = words
+            .Where(word => word.Contains(':'))
+            .Select(word => word.Split([':', ','], StringSplitOptions.RemoveEmptyEntries).Select(int.Parse).ToList())
+            .ToList();
+        if (words[1] == "create")
+        {
+            var topic = new CreateTopicsRequest.CreatableTopic
+            {
+                Name = "v",
+                NumPartitions = int.Parse(words[2]),
+                ReplicationFactor = short.Parse(words[3]),
+            };
+            lists.ForEach(list => topic.Assignments.Add(new() { PartitionIndex = list[0], BrokerIds = list[1..] }));
+            return fixture
+                .Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic], ValidateOnly = true })
+                .Topics[0]
+                .ErrorCode;
+        }
+
+        if (words[1] == "grow")
+        {
+            var topic = new CreatePartitionsRequest.CreatePartitionsTopic
+            {
+                Name = "g",
+                Count = int.Parse(words[2]),
+                Assignments = [],
+            };
+            lists.ForEach(list => topic.Assignments.Add(new() { BrokerIds = list[1..] }));
+            return fixture
+                .Send<CreatePartitionsResponse>(new CreatePartitionsRequest { Topics = [topic], ValidateOnly = true })
+                .Results[0]
+                .ErrorCode;
+        }
+
+        var request = new AlterPartitionReassignmentsRequest
+        {
+            Topics = [new() { Name = "g", Partitions = [new() { Replicas = lists[0][1..] }] }],
+        };
+        return fixture.Send<AlterPartitionReassignmentsResponse>(request).Responses[0].Partitions[0].ErrorCode;
+    }
+}
