@@ -205,7 +205,7 @@ public sealed class BarnabasBuilder
         where TChecker : class, ITransactionChecker<TKey, TValue>
     {
         _services.TryAddScoped<TChecker>();
-        return AddHostedConsumer(groupId, checkTopic, Configure, CreateHandlers, forwardingAcks: Acks.All);
+        return AddHostedConsumer(groupId, checkTopic, Configure, CreateHandlers);
 
         void Configure(HandlingOptions options)
         {
@@ -374,8 +374,7 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers,
-        Acks? forwardingAcks = null
+        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers
     )
     {
         // AddHostedService would deduplicate two consumers of the same class.
@@ -389,7 +388,9 @@ public sealed class BarnabasBuilder
 
             // A configured transactional ID belongs to the application's producer, which a second producer would fence.
             forwarding.TransactionalId = null;
-            forwarding.Acks = forwardingAcks ?? forwarding.Acks;
+
+            // The consumer commits a record once it is forwarded, so the forwarded copy must not be lost.
+            forwarding.Acks = Acks.All;
             var forwarder = new FailedRecordForwarder(forwarding, groupId);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             return new HostedConsumer(topic, options, createHandlers(services, forwarder), forwarder, health, logger);
