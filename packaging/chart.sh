@@ -10,7 +10,7 @@ version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cp -r packaging/chart "$folder/barnabas"
-cp LICENSE packaging/monitoring/{alerts.yaml,dashboard.json} "$folder/barnabas"
+cp LICENSE NOTICE packaging/monitoring/{alerts.yaml,dashboard.json} "$folder/barnabas"
 find "$folder" -exec touch -t 200001010000 {} +
 rm -f "$output"/barnabas-*.tgz
 helm package "$folder/barnabas" --version "$version" --app-version "$version" --destination "$output" >/dev/null
