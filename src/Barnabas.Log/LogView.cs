@@ -307,6 +307,12 @@ public sealed class LogView
 
     private bool TryFind(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, bool mayWait, out LogSlice slice)
     {
+        if (_isTiered && IsMissingFromStart(fetchOffset))
+        {
+            slice = LogSlice.Failed(ErrorCode.KafkaStorageError);
+            return true;
+        }
+
         if (fetchOffset < LocalLogStartOffset || fetchOffset > LogEndOffset)
         {
             slice = LogSlice.Failed(IsInRange(fetchOffset) ? ErrorCode.OffsetMovedToTieredStorage : ErrorCode.OffsetOutOfRange);
@@ -322,6 +328,13 @@ public sealed class LogView
 
         for (var index = FindSegmentIndex(fetchOffset); index < Segments.Length && Segments[index].BaseOffset < upper; index++)
         {
+            if (fetchOffset < Segments[index].BaseOffset && Segments[index].MissingBefore is not null)
+            {
+                // The reader would skip records that another replica may have.
+                slice = LogSlice.Failed(ErrorCode.KafkaStorageError);
+                return true;
+            }
+
             // The lease prevents a read from a closed descriptor, which may already refer to another file.
             var lease = Segments[index].Lease;
             if (!lease.TryRetain())
@@ -374,6 +387,10 @@ public sealed class LogView
 
         return true;
     }
+
+    // The lost segments may not have been uploaded.
+    private bool IsMissingFromStart(long offset) =>
+        Segments[0].MissingBefore is { } missing && offset >= Math.Max(missing.FirstOffset, LogStartOffset) && offset < missing.NextOffset;
 
     // A follower or a move continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a
     // corrupt one would make the new replica skip intact records. A reader at the end of the log has nothing to skip.

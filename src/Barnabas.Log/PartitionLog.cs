@@ -70,6 +70,8 @@ public sealed class PartitionLog
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         _view = CreateView();
+        HasLostEnd = loaded.HasLostEnd;
+        FindMissing();
     }
 
     /// <summary>
@@ -136,6 +138,15 @@ public sealed class PartitionLog
 
     /// <summary>Whether a roll or truncation needs to be made durable through <see cref="BeginFlush"/>.</summary>
     public bool HasFlushWork => _backlog.HasWork;
+
+    /// <summary>
+    /// The first range that the log has lost before its last segment, or null. Reads in such a range fail, and the log neither deletes nor
+    /// compacts segments. Any thread may read it.
+    /// </summary>
+    public MissingRange? Missing { get; private set; }
+
+    /// <summary>Whether the log was opened without flushed segments that it had at its end.</summary>
+    public bool HasLostEnd { get; }
 
     public LogCompaction Compaction { get; }
 
@@ -426,6 +437,28 @@ public sealed class PartitionLog
         return ErrorCode.None;
     }
 
+    /// <summary>Makes flushes record the sealed segments, so that the next startup detects <see cref="Missing"/> records.</summary>
+    public void MarkSegments() => _backlog.MarkSegments(_writer);
+
+    /// <summary>Turns <see cref="Missing"/> into an ordinary offset gap. Blocks, and throws <see cref="IOException"/>.</summary>
+    public void AcceptMissing()
+    {
+        var missing = Missing!;
+        SealMarker.Delete(_disk, missing.Markers);
+        foreach (var segment in _writer.Segments)
+        {
+            segment.MissingBefore = segment.MissingBefore == missing ? null : segment.MissingBefore;
+            segment.SealMarker = missing.Markers.Contains(segment.SealMarker!) ? null : segment.SealMarker;
+        }
+
+        if (missing.FirstOffset <= _logStart && !_isTiered)
+        {
+            AdvanceLogStart(Math.Min(missing.NextOffset, _highWatermark));
+        }
+
+        FindMissing();
+    }
+
     /// <summary>Removes producers that have been idle for <c>producer.id.expiration.ms</c>. Call it periodically.</summary>
     public void ExpireProducers(long nowMs) => _producers.Expire(nowMs, Config.ProducerIdExpirationMs);
 
@@ -511,7 +544,7 @@ public sealed class PartitionLog
         }
 
         var count = plan.CountDeletable(_writer.Segments, _highWatermark);
-        if (count == 0)
+        if (count == 0 || Missing is not null)
         {
             return null;
         }
@@ -740,6 +773,8 @@ public sealed class PartitionLog
             _writer.StartSegmentWithNextBatch(_producers);
         }
     }
+
+    private void FindMissing() => Missing = Array.Find(_writer.Segments, segment => segment.MissingBefore is not null)?.MissingBefore;
 
     private void AddEpoch(int epoch, long startOffset) => SetEpochs(_epochs.With(epoch, startOffset));
 

@@ -300,6 +300,13 @@ public sealed class DataCheck(string path)
             ))
         );
         found.AddRange(
+            report.Missing.Select(missing => new DataProblem(
+                folder,
+                $"{missing} are missing: a segment was deleted or shortened",
+                "copies the log again if another replica has them"
+            ))
+        );
+        found.AddRange(
             report.Rebuilt.Select(file => new DataProblem(file, "the file is missing or invalid", "rebuilds it from the records"))
         );
         found.AddRange(

@@ -157,7 +157,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             else if (renamed is not null)
             {
                 dependencies.Report(
-                    $"{unwanted.Partition} is not assigned to this node: its directory was renamed to {renamed}; "
+                    $"{unwanted.Partition} is not assigned to this node, or is being copied again: its directory was renamed to {renamed}; "
                         + "delete it if its data is not needed"
                 );
             }

@@ -20,6 +20,7 @@ public sealed class LocalReplicas
     private const long RetryUs = 1_000_000;
     private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
     private static readonly ReplicaFailure Reassigned = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
+    private static readonly ReplicaFailure Incomplete = new(ErrorCode.NotLeaderOrFollower, "its log lacks records, and is copied again");
     private readonly LocalReplicasDependencies _dependencies;
     private readonly BusyNames _busy = new();
     private readonly ChangeRounds _rounds;
@@ -302,7 +303,7 @@ public sealed class LocalReplicas
         try
         {
             // A shutdown closes the logs on other threads, and leaves a failed log to the next startup's recovery.
-            if (!_isStopping && directory.IsOnline && Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
+            if (directory.IsOnline && IsCurrent(replica))
             {
                 replica.Log.Rewind();
                 Replace(replica, replica.Log, directory);
@@ -404,6 +405,11 @@ public sealed class LocalReplicas
         var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
         var shard = directory.Shards.GetShard(topicId, index);
         var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);
+        if (log.Missing is not null)
+        {
+            new IncompleteReplica(replica, this, _dependencies).Start();
+        }
+
         Table.Add(replica);
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         if (replaced is not null)
@@ -414,6 +420,18 @@ public sealed class LocalReplicas
 
         Changed?.Invoke(replica, true);
         Placer.ReportDirectory(replica, partition);
+    }
+
+    /// <summary>Returns whether the replica is in the table, and the broker is not stopping.</summary>
+    internal bool IsCurrent(Replica replica) => !_isStopping && Table.Find(replica.TopicId, replica.Partition.Partition) == replica;
+
+    /// <summary>Replaces a replica that cannot be elected with an empty one, and keeps its files as a stray directory.</summary>
+    internal void Recreate(Replica replica)
+    {
+        var (topic, index, round) = (_image.Topics.Find(replica.TopicId)!, replica.Partition.Partition, BeginRound());
+        Remove(topic, index, Incomplete, keepsFiles: true, round);
+        _opener.Creations.Add(_image.EndOffset, [new(topic.Name, topic.Id, [index])]);
+        round.Done();
     }
 
     /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>

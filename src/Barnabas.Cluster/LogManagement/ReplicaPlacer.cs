@@ -55,8 +55,8 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         // The controller already distrusts a replica after a crash or a restore. An earlier startup may have reported this one as lost.
         var (name, files, assigned) = (found.Log.Partition, found.Directory.Files, partition.GetDirectory(dependencies.NodeId));
         return partition.Replicas.Length > 1
-            && (files.WasClean ? assigned != DirectoryIds.Outdated : assigned == DirectoryIds.Lost)
-            && files.HighWatermarks.FindLoaded(name) > found.Log.LogEndOffset
+            && (files.WasClean || found.Log.HasLostEnd ? assigned != DirectoryIds.Outdated : assigned == DirectoryIds.Lost)
+            && (found.Log.HasLostEnd || files.HighWatermarks.FindLoaded(name) > found.Log.LogEndOffset)
             && (partition.EligibleLeaderReplicas.Contains(dependencies.NodeId) || !partition.CanBeReplicatedTo(dependencies.NodeId))
             && !dependencies.AllowsUncleanElection(image(), name.Topic);
     }
@@ -69,11 +69,15 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
     public void ReportDirectory(Replica replica, PartitionImage partition)
     {
         var assigned = partition.GetDirectory(dependencies.NodeId);
-        if (assigned != DirectoryIds.Outdated || MayLackRecords(replica.Partition.Topic, partition))
+        if (assigned != DirectoryIds.Outdated || (MayLackRecords(replica.Partition.Topic, partition) && !IsResigning(replica, partition)))
         {
             assignments.Add(replica, dependencies.Directories.GetDirectory(replica), assigned);
         }
     }
+
+    // A controller of Kafka or of an earlier release leaves such a replica in the ELR.
+    private bool IsResigning(Replica replica, PartitionImage partition) =>
+        replica.Log.Missing is not null && partition.EligibleLeaderReplicas.Contains(dependencies.NodeId);
 
     private void ReportMissing(TopicPartition name, Uuid topicId, Uuid assigned, bool isStartup)
     {

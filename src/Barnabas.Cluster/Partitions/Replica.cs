@@ -5,6 +5,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Partitions.Watching;
+using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
@@ -91,6 +92,8 @@ public sealed class Replica
             : replaced is null || LeaderTerm.Begins(replaced.State, state) ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset)
             : replaced.Term.Continue(log.LogEndOffset);
         StartEpoch(state);
+        MarkSegmentsIfReplicated();
+        highWatermark = log.Missing is null ? highWatermark : Math.Max(highWatermark, log.View.HighWatermark);
         _highWatermark = Math.Clamp(highWatermark, log.View.LocalLogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
@@ -205,6 +208,7 @@ public sealed class Replica
 
         Volatile.Write(ref _state, state);
         _log.Config = state.Config;
+        MarkSegmentsIfReplicated();
         if (state.LeaderEpoch != before.LeaderEpoch)
         {
             StartEpoch(state);
@@ -415,6 +419,9 @@ public sealed class Replica
         Followers.EndJoining();
         Touch();
     }
+
+    /// <inheritdoc cref="MissingRecords.AcceptIfShared"/>
+    internal void AcceptSharedGap(int[] followerIds) => TryRun(() => MissingRecords.AcceptIfShared(this, followerIds));
 
     /// <summary>Prepares for shutdown: acks=1 now waits for the ISR, from which the next leader is elected. Call on the shard.</summary>
     /// <param name="replicated">Runs when the ISR has all acknowledged records, or this replica has failed or lost leadership.</param>
@@ -805,6 +812,14 @@ public sealed class Replica
         {
             _pendingHandOver = null;
             notify();
+        }
+    }
+
+    private void MarkSegmentsIfReplicated()
+    {
+        if (_state.ReplicaCount > 1 && _failure is null)
+        {
+            _log.MarkSegments();
         }
     }
 

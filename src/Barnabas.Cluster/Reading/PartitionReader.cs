@@ -119,6 +119,12 @@ public static class PartitionReader
     public static ReadResult FindByTimestamp(Replica replica, long? timestampMs, out LogView view, out TimestampedOffset? found)
     {
         found = null;
+        if (replica.Log.Missing is not null)
+        {
+            // A consumer that seeks to the result could skip the missing records.
+            view = replica.View;
+            return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError);
+        }
 
         // The matching segment may be deleted or compacted during the search, which then continues in the current view.
         do

@@ -43,7 +43,7 @@ public sealed class LogCompaction
         var sources = plan.View.Segments.AsSpan(0, plan.View.FindSegmentIndex(plan.FirstUncleanableOffset));
 
         // The swap syncs the segments with the markers that the job has seen, so those must not be cached.
-        if (IsPaused || _log.IsFailed || _log.HasCachedBytes || _writer.IndexOf(sources) < 0)
+        if (IsPaused || _log.IsFailed || _log.HasCachedBytes || _log.Missing is not null || _writer.IndexOf(sources) < 0)
         {
             return null;
         }

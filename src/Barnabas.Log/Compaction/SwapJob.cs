@@ -19,6 +19,7 @@ public sealed class SwapJob
     private readonly CleanedGroup _group;
     private readonly Segment[] _markers;
     private int _state;
+    private bool _isSealMarked;
 
     /// <summary>Retains the segments whose transaction markers must be synced before the swap.</summary>
     internal SwapJob(IDisk disk, CleanedGroup group, Segment[] markers)
@@ -98,6 +99,8 @@ public sealed class SwapJob
     private void RenameFiles()
     {
         DeleteLeftovers();
+        _isSealMarked |= Array.Exists(_group.Old, segment => segment.SealMarker is not null);
+        SealMarker.Remove(_group.Old);
 
         // The markers that compaction relied on must be durable before any record is deleted because of them.
         Array.ForEach(_markers, segment => segment.Data.Sync());
@@ -134,6 +137,10 @@ public sealed class SwapJob
 
         FaultPoint.Here("compact.before-names-are-durable");
         _disk.SyncDirectory(Directory);
+        if (_isSealMarked)
+        {
+            SealMarker.Create(_group.New);
+        }
     }
 
     /// <summary>

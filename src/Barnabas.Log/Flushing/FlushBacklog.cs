@@ -14,13 +14,15 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     private bool _epochsChanged;
     private bool _directoryChanged;
     private bool _wasTruncated;
+    private bool _hasUnmarked;
+    private SegmentWriter? _markedLog;
 
     /// <summary>
     /// Whether a roll or truncation needs to be made durable. A new partition directory or leader epoch alone does not trigger a flush,
     /// which saves one file write per new partition. This is safe because recovery rebuilds the epochs from the batches above the recovery
     /// point, and only a flush advances the recovery point.
     /// </summary>
-    internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated;
+    internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated || _hasUnmarked;
 
     /// <summary>Writes what remains when the log closes.</summary>
     internal LogCloser Closer => closer;
@@ -32,6 +34,16 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         backlog._sealed.AddRange(loaded.Unflushed);
         backlog._epochsChanged = !ReferenceEquals(loaded.Epochs, loaded.StoredEpochs);
         return backlog;
+    }
+
+    /// <summary>Makes the jobs create a <see cref="SealMarker"/> for every flushed segment from now on.</summary>
+    internal void MarkSegments(SegmentWriter writer)
+    {
+        if (_markedLog is null)
+        {
+            _markedLog = writer;
+            _hasUnmarked = FindUnmarked(long.MaxValue).Length > 0;
+        }
     }
 
     internal void AddSealed(Segment segment) => _sealed.Add(segment);
@@ -106,6 +118,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         var job = new FlushJob(disk, directory)
         {
             Sealed = [.. _sealed],
+            Unmarked = _hasUnmarked || _sealed.Count > 0 ? FindUnmarked(endOffset) : [],
             Active = active,
             DeletesActiveIndexes = active?.IndexedBytes >= 0,
             Snapshots = [.. _snapshots],
@@ -121,6 +134,12 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         _epochsChanged = false;
         _directoryChanged = false;
         _wasTruncated = false;
+        _hasUnmarked = false;
         return job.RetainSegments();
     }
+
+    private Segment[] FindUnmarked(long endOffset) =>
+        _markedLog is null
+            ? []
+            : Array.FindAll(_markedLog.Segments[..^1], segment => segment.SealMarker is null && segment.BaseOffset < endOffset);
 }

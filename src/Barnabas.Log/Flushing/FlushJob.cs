@@ -31,6 +31,9 @@ public sealed class FlushJob
     /// <summary>The sealed segments whose indexes have not been written yet.</summary>
     internal Segment[] Sealed { get; init; } = [];
 
+    /// <summary>The segments that get a <see cref="SealMarker"/>, because this job or an earlier one flushes them.</summary>
+    internal Segment[] Unmarked { get; init; } = [];
+
     /// <summary>The active segment, if it must also be synced.</summary>
     internal Segment? Active { get; init; }
 
@@ -156,6 +159,7 @@ public sealed class FlushJob
             _disk.SyncDirectory(_directory);
         }
 
+        Array.ForEach(Unmarked, SealMarker.Create);
         FaultPoint.Here("flush.done");
     }
 }

@@ -41,6 +41,9 @@ internal sealed class LoadedLog
     /// <summary>Whether that snapshot was validated and is at the log end offset.</summary>
     internal bool IsSnapshotComplete { get; init; }
 
+    /// <inheritdoc cref="PartitionLog.HasLostEnd"/>
+    internal bool HasLostEnd { get; init; }
+
     internal long LogStartOffset { get; init; }
 
     internal long LogEndOffset { get; init; }

@@ -27,11 +27,14 @@ internal sealed class LogLoader(LogOpenRequest request)
     private List<string> _corruptSwaps = [];
     private LeaderEpochs _epochs = LeaderEpochs.Empty;
     private LeaderEpochs _storedEpochs = LeaderEpochs.Empty;
+    private SegmentInventory _inventory = null!;
+    private long _recoveryPoint;
     private long _logEnd;
     private long _bytesTruncated;
     private long? _holeOffset;
     private bool _isEpochFileTrusted = true;
     private bool _isEpochFileInvalid;
+    private bool _hasLostEnd;
 
     internal OpenedLog Load()
     {
@@ -53,6 +56,8 @@ internal sealed class LogLoader(LogOpenRequest request)
         var listing = PartitionDirectoryRepair.Run(_disk, _directory, out _corruptSwaps);
         var baseOffsets = ListBaseOffsets(listing);
         var snapshots = ProducerReplay.FindSnapshots(listing);
+        _inventory = new SegmentInventory(_directory, listing);
+        _recoveryPoint = Math.Max(request.RecoveryPoint, _inventory.FindFlushedEnd(baseOffsets));
         LoadEpochs();
         for (var i = 0; i < baseOffsets.Count; i++)
         {
@@ -62,6 +67,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
+        _hasLostEnd = _inventory.Attach(_disk, _segments, request.LogStartOffset);
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset(snapshots) : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
@@ -93,7 +99,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     // log extends below its segments, which the checkpoint of the log directory cannot: that is written only periodically.
     private long FindEarliestOffset(List<long> snapshots)
     {
-        var first = _segments[0].BaseOffset;
+        var first = _segments[0].MissingBefore?.FirstOffset ?? _segments[0].BaseOffset;
         if (request.Config.Tiering is null || first <= request.LogStartOffset)
         {
             return first;
@@ -160,10 +166,11 @@ internal sealed class LogLoader(LogOpenRequest request)
                 HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
+                HasLostEnd = _hasLostEnd,
                 LogStartOffset = logStart,
                 LogEndOffset = _logEnd,
                 HighWatermark = highWatermark,
-                RecoveryPoint = request.RecoveryPoint > _logEnd ? 0 : request.RecoveryPoint,
+                RecoveryPoint = _recoveryPoint > _logEnd ? 0 : _recoveryPoint,
                 FirstDirtyOffset = Math.Min(request.FirstDirtyOffset, _logEnd),
             }
         );
@@ -173,6 +180,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             new RecoveryReport(_scanned.Count, _bytesTruncated, corruptRanges, _lost)
             {
                 HoleOffset = _holeOffset,
+                Missing = [.. segments.Select(segment => segment.MissingBefore).OfType<MissingRange>()],
                 CorruptSwaps = _corruptSwaps,
                 Rebuilt = _rebuilt,
             }
@@ -236,12 +244,13 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
 
         var modifiedMs = _indexes.GetModifiedMs(baseOffset);
-        var isBelowRecoveryPoint = !isLast && baseOffsets[index + 1] <= request.RecoveryPoint;
+        var isBelowRecoveryPoint = !isLast && baseOffsets[index + 1] <= _recoveryPoint;
         var isUnindexed = baseOffsets.Count == 1 && fileBytes <= LogCloser.MaxUnindexedBytes && !_indexes.HasAny(baseOffset);
         if (
             (request.IsClean || isBelowRecoveryPoint)
             && !_isEpochFileInvalid
             && !isUnindexed
+            && !_inventory.IsDamaged(baseOffset)
             && _indexes.ReadTransactions(baseOffset, NextBase(baseOffsets, index), _rebuilt.Add) is { } transactions
         )
         {
@@ -271,10 +280,11 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = lease.Data.Length;
         var segment = new Segment(_disk, _directory, baseOffsets[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
         var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(baseOffsets, index));
+        var isShortened = index < baseOffsets.Count - 1 && _inventory.IsDamaged(segment.BaseOffset);
         var epochs = scan.Run(
             _epochs,
-            () => HasValidBatchAfter(baseOffsets, index),
-            TruncatesAtHole ? request.RecoveryPoint : long.MaxValue
+            () => !isShortened && HasValidBatchAfter(baseOffsets, index),
+            TruncatesAtHole ? _recoveryPoint : long.MaxValue
         );
         if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
@@ -289,7 +299,14 @@ internal sealed class LogLoader(LogOpenRequest request)
         var isTorn = scan.ValidBytes < fileBytes;
         FaultPoint.Here("recover.before-indexes");
         _indexes.Delete(segment.BaseOffset);
-        if (!isTorn && !HasLostTail(baseOffsets, index))
+        if (isShortened)
+        {
+            // The part of a batch that remains is unreadable, and would stop readers even if every replica turns out to lack that batch.
+            lease.Data.Truncate(scan.ValidBytes);
+            _inventory.SetValidEnd(segment.BaseOffset, _logEnd);
+        }
+
+        if (isShortened || (!isTorn && !HasLostTail(baseOffsets, index)))
         {
             if (index < baseOffsets.Count - 1)
             {
@@ -331,6 +348,7 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private void DeleteLaterSegments(List<long> baseOffsets, int index)
     {
+        _inventory.DeleteMarkersFrom(_disk, baseOffsets[index]);
         for (var later = baseOffsets.Count - 1; later > index; later--)
         {
             FaultPoint.Here("recover.before-delete");
@@ -351,7 +369,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         index < baseOffsets.Count - 1 ? baseOffsets[index + 1] : long.MaxValue;
 
     // Data above the recovery point is not guaranteed to survive a power failure.
-    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= request.RecoveryPoint;
+    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= _recoveryPoint;
 
     private bool RemovesHoles => request.RemovesHoles && !request.IsClean;
 
@@ -372,7 +390,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     private bool IsEndMissing(long nextBase) =>
         _segments[^1].RollMarker is { } marker
             ? nextBase > _logEnd && _segments[^1].SizeBytes < marker.SizeBytes
-            : nextBase > Math.Max(_logEnd, request.RecoveryPoint) && (request.Config.Cleanup & CleanupPolicy.Compact) == 0;
+            : nextBase > Math.Max(_logEnd, _recoveryPoint) && (request.Config.Cleanup & CleanupPolicy.Compact) == 0;
 
     private void RecordMissingEnd(long nextBase)
     {
@@ -475,7 +493,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
 
         segment.LoadFirstTimestamp();
-        if (request.RecoveryPoint > _logEnd)
+        if (_recoveryPoint > _logEnd)
         {
             // The checkpoint already claims what the segment will grow by, so the deletion cannot wait for the next flush.
             _indexes.Delete(baseOffset);

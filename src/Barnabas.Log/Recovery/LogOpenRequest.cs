@@ -63,6 +63,9 @@ public sealed record RecoveryReport(
     /// <summary>The offset of the hole at which the log was truncated, or null. See <see cref="LogOpenRequest.TruncatesAtHole"/>.</summary>
     public long? HoleOffset { get; init; }
 
+    /// <summary>The records of flushed segments that another program has deleted or shortened.</summary>
+    public IReadOnlyList<MissingRange> Missing { get; init; } = [];
+
     /// <summary>The corrupt files of an interrupted compaction. The segments that they would have replaced were kept.</summary>
     public IReadOnlyList<string> CorruptSwaps { get; init; } = [];
 

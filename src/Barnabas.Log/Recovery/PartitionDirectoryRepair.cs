@@ -27,6 +27,7 @@ internal static class PartitionDirectoryRepair
         if (
             listing.Any(entry =>
                 Path.GetExtension(entry.Name.AsSpan()) is SegmentNames.Cleaned or SegmentNames.Swap or SegmentNames.Deleted or Temporary
+                && !IsSealMarker(entry.Name)
             )
         )
         {
@@ -51,10 +52,14 @@ internal static class PartitionDirectoryRepair
         DeleteAll(disk, directory, listing, name => name.EndsWith(SegmentNames.Cleaned, StringComparison.Ordinal) || IsTemporary(name));
         var corrupt = SwapRecovery.Finish(disk, directory, listing, firstCleaned);
         DeleteAll(disk, directory, disk.List(directory), name =>
-            name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal) && !name.EndsWith(RollMarker.Suffix, StringComparison.Ordinal)
+            name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal)
+            && !name.EndsWith(RollMarker.Suffix, StringComparison.Ordinal)
+            && !IsSealMarker(name)
         );
         return corrupt;
     }
+
+    private static bool IsSealMarker(string name) => name.StartsWith(SealMarker.Prefix, StringComparison.Ordinal);
 
     private static void DeleteAll(IDisk disk, string directory, IReadOnlyList<DiskEntry> listing, Predicate<string> isLeftover)
     {

@@ -40,6 +40,7 @@ public sealed class DeleteJob
             _isFlushed = true;
         }
 
+        SealMarker.Remove(_segments);
         RenameFiles();
     }
 

@@ -73,6 +73,12 @@ internal sealed class Segment
     /// <summary>The marker that a flush, a truncation or a deletion must delete, or null. Set before the segment is sealed.</summary>
     internal RollMarker? RollMarker { get; set; }
 
+    /// <summary>The marker of a flushed segment in a replicated log, or null. The log's jobs change it, one at a time.</summary>
+    internal SealMarker? SealMarker { get; set; }
+
+    /// <summary>The records that the log has lost directly before this segment, or null. Any thread may read it.</summary>
+    internal MissingRange? MissingBefore { get; set; }
+
     /// <summary>The largest timestamp in the first batch, from which the segment's age is measured, or -1 if unknown.</summary>
     internal long FirstTimestampMs { get; private set; } = -1;
 

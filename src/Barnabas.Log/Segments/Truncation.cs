@@ -19,6 +19,7 @@ internal static class Truncation
             keep--;
         }
 
+        SealMarker.Remove(segments[keep..]);
         for (var i = segments.Length - 1; i > keep; i--)
         {
             FaultPoint.Here("truncate.before-delete");
@@ -31,6 +32,7 @@ internal static class Truncation
         var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
         // TruncateAt reads the indexes, so it must run before their files are deleted.
         var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset);
+        active.MissingBefore = segment.MissingBefore;
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
@@ -73,6 +75,8 @@ internal static class Truncation
         newSegment.IndexedBytes = segments[^1].BaseOffset == baseOffset ? segments[^1].IndexedBytes : -1;
         FaultPoint.Here("start-over.before-create-is-durable");
         disk.SyncDirectory(directory);
+
+        SealMarker.Remove(segments);
 
         // Segments are deleted oldest first, so that a crash leaves no gap. The deletions must be durable before the next append, or a
         // power failure could restore the old log and its producers in front of the new records.

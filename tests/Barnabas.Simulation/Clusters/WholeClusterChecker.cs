@@ -72,6 +72,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     private void Verify(int node, Replica replica, LogView? before)
     {
         var (partition, view, state) = (replica.Partition, replica.View, replica.State);
+
+        // No simulated fault removes a flushed segment.
+        Invariant.NodeHealthy.Require(replica.Log is { Missing: null, HasLostEnd: false }, $"node {node} takes {partition} for incomplete");
         if (!_partitions.TryGetValue((replica.TopicId, partition.Partition), out var observed))
         {
             _partitions.Add((replica.TopicId, partition.Partition), observed = new ObservedPartition());

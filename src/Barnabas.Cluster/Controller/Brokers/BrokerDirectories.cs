@@ -90,8 +90,17 @@ public static class BrokerDirectories
             )
         );
 
+        // An outdated replica may discard its log to copy another replica's, so it must not stay in the ELR.
+        var leavesElr = directory == DirectoryIds.Outdated && partition.Isr.Any(id => id != broker.Id);
+
         // Elect immediately. Kafka leaves a recovered replica leaderless until the next event that triggers an election.
-        new LeaderElection(image, stateMachine.Settings).Run(topic, index, moved, decision);
+        new LeaderElection(image, stateMachine.Settings).Run(
+            topic,
+            index,
+            moved,
+            decision,
+            leavesElr ? broker.Id : LeaderElection.NoBroker
+        );
         return ErrorCode.None;
     }
 }

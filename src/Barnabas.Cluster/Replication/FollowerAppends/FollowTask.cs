@@ -20,6 +20,11 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
     {
         var state = replica.State;
         var view = replica.View;
+        if (replica.Log.Missing is { } missing)
+        {
+            return MissingRecords.GetPosition(state.LeaderEpoch, view, missing);
+        }
+
         return new FollowerPosition(
             state.LeaderEpoch,
             view.LogEndOffset,
@@ -87,10 +92,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             HighWatermark,
             LogStartOffset
         );
-        Error =
-            ResetsLog ? Reset(response)
-            : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
-            : replica.Following.Append(response);
+        Error = replica.Log.Missing is not null ? CompareMissing() : Apply(response);
 
         // The response buffer is released once this task completes, so it must wait for the write.
         replica.Shard.CompleteAtTurnEnd(this);
@@ -117,6 +119,27 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
 
         done(this);
     }
+
+    // The response is never appended, so the fetcher backs off and sends its position again.
+    private ErrorCode CompareMissing()
+    {
+        replica.PublishStaged();
+        if (replica.Failure is null && Requested == FollowerPosition.From(replica))
+        {
+            replica.TryRun(
+                ResetsLog
+                    ? () => MissingRecords.OnOutOfRange(replica, LogStartOffset, Prefix)
+                    : () => MissingRecords.OnBatches(replica, Records)
+            );
+        }
+
+        return ErrorCode.OffsetOutOfRange;
+    }
+
+    private ErrorCode Apply(in LeaderResponse response) =>
+        ResetsLog ? Reset(response)
+        : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
+        : replica.Following.Append(response);
 
     private ErrorCode Reset(in LeaderResponse response) =>
         Prefix is { } prefix ? replica.Following.RestartAfter(response, prefix) : replica.Following.ResetToLeaderStart(response);

@@ -26,11 +26,15 @@ internal sealed class FollowerAppender(Replica replica)
     /// <summary>The epoch of the last record, or -1 for an empty log. Valid once staged batches are published.</summary>
     public int LastEpoch => replica.View.Epochs.GetEpochAt(replica.View.LogEndOffset - 1);
 
+    /// <summary>Whether this epoch's leader has records that this log has lost. Any thread may read it.</summary>
+    public bool NeedsNewCopy { get; set; }
+
     /// <summary>Resets the state at the start of a leader epoch.</summary>
     public void StartEpoch()
     {
         HighWatermark = 0;
         LogStartOffset = 0;
+        NeedsNewCopy = false;
     }
 
     /// <summary>

@@ -1,0 +1,146 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Recovery;
+
+namespace Barnabas.Cluster.LogManagement;
+
+/// <summary>
+/// Watches a replica whose log has lost records, until a new copy replaces it or the other replicas turn out to lack them too. It leads
+/// only while no other replica is in the ISR. Owned by the loop of <see cref="LocalReplicas"/>.
+/// </summary>
+internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas, LocalReplicasDependencies dependencies)
+{
+    private const long CheckMs = 200;
+    private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "it is being opened again");
+
+    private readonly MissingRange? _missing = replica.Log.Missing;
+    private bool _hasResigned;
+    private bool _hasReportedSpace;
+
+    private int NodeId => dependencies.NodeId;
+
+    private ReplicaDirectory Directory => dependencies.Directories.GetDirectory(replica);
+
+    /// <summary>Starts the checks.</summary>
+    public void Start()
+    {
+        dependencies.Report(
+            $"{replica.Partition} lacks {_missing}, because a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
+                + "This replica does not serve those offsets, and copies the log again from a replica that has them; start all replicas. "
+                + "To delete old records, use 'barnabas topic trim'"
+        );
+        ScheduleCheck();
+    }
+
+    private void ScheduleCheck() => new LoopTimer(dependencies.Loop, Check).Set(CheckMs);
+
+    private void Check()
+    {
+        if (!replicas.IsCurrent(replica) || replica.Failure is not null)
+        {
+            return;
+        }
+
+        var partition = replicas.Image.Topics.Find(replica.TopicId)!.Partitions[replica.Partition.Partition];
+        if (replica.Log.Missing != _missing)
+        {
+            dependencies.Report($"{replica.Partition} continues without {_missing}, because its peers do not store them either");
+            replica.Shard.Loop.Post(new ActionTask(Reopen));
+            return;
+        }
+
+        if (partition.Leader == PartitionImage.NoLeader)
+        {
+            WithdrawResignation(partition);
+        }
+        else if (partition.Isr is [var only] && only == NodeId)
+        {
+            replica.Shard.Loop.Post(new ActionTask(() => AcceptIfShared(partition)));
+        }
+        else if (partition.Isr.Contains(NodeId) || (replica.Following.NeedsNewCopy && partition.EligibleLeaderReplicas.Contains(NodeId)))
+        {
+            Resign(partition);
+        }
+        else if (replica.Following.NeedsNewCopy)
+        {
+            CopyAgain();
+        }
+
+        replicas.Assignments.Flush();
+        ScheduleCheck();
+    }
+
+    private void Resign(PartitionImage partition)
+    {
+        if (!_hasResigned)
+        {
+            _hasResigned = true;
+            replicas.Assignments.AddOffline(
+                replica.TopicId,
+                replica.Partition.Partition,
+                partition.GetDirectory(NodeId),
+                DirectoryIds.Outdated
+            );
+        }
+    }
+
+    // The other replicas have failed meanwhile, and this one still has the latest records.
+    private void WithdrawResignation(PartitionImage partition)
+    {
+        if (_hasResigned && partition.GetDirectory(NodeId) == DirectoryIds.Outdated)
+        {
+            _hasResigned = false;
+            replicas.Assignments.Add(replica, Directory, DirectoryIds.Outdated);
+        }
+    }
+
+    private void CopyAgain()
+    {
+        if (Directory.Health.FreeSpace.Has(replica.View.SizeBytes + _missing!.SizeBytes))
+        {
+            replicas.Recreate(replica);
+        }
+        else if (!_hasReportedSpace)
+        {
+            _hasReportedSpace = true;
+            dependencies.Report(
+                $"{replica.Partition} stays outside the ISR, because {Directory.Files.Path} has no space for a new copy. "
+                    + $"Free some space, or delete the records before offset {_missing.NextOffset} with 'barnabas topic trim'"
+            );
+        }
+    }
+
+    // Runs on the shard.
+    private void AcceptIfShared(PartitionImage partition)
+    {
+        replica.PublishStaged();
+        if (replica.CheckLeader(partition.LeaderEpoch) == ErrorCode.None && replica.Log.Missing == _missing)
+        {
+            replica.AcceptSharedGap([.. partition.Replicas.Remove(NodeId)]);
+        }
+    }
+
+    // Runs on the shard. A coordinator whose load has failed at the gap loads again only with a new replica.
+    private void Reopen()
+    {
+        replica.Shard.EndTurn();
+        if (replica.Failure is not null || replica.Switch is not null)
+        {
+            return;
+        }
+
+        replica.BeginSwitch();
+        replica.Fail(Reopening);
+        replicas.Post(() =>
+        {
+            if (replicas.IsCurrent(replica))
+            {
+                replicas.Replace(replica, replica.Log, Directory);
+            }
+
+            ReplicaSwitch.End(replica, successor: null);
+        });
+    }
+}

@@ -1,0 +1,235 @@
+using Barnabas.Base;
+using Barnabas.Broker.LogManagement;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+
+namespace Barnabas.Tests.Broker.Replication;
+
+/// <summary>Damages the segments of stopped brokers. Each segment has two records, and broker 3 leads before broker 2.</summary>
+[Trait("Category", "Slow")]
+public sealed class MissingSegmentTests : IAsyncDisposable
+{
+    private const string All = "0 1 2 3 4 5 6 7 8";
+
+    private readonly int _port = Ports.Take();
+    private readonly Stack<TestNode> _nodes = [];
+    private string _topic = "t";
+    private TestNode _controller = null!,
+        _follower = null!,
+        _leader = null!;
+
+    private PartitionImage Partition => _controller.Running.Core.Metadata.Driver.Publisher.Image.Topics.Find(_topic)!.Partitions[0];
+
+    private string Address => $"127.0.0.1:{_controller.Port}";
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var node in _nodes)
+        {
+            await node.DisposeAsync();
+        }
+    }
+
+    [Theory]
+    [InlineData("delete", 0, 0, false), InlineData("delete", 4, 0, false), InlineData("delete", 4, 75, false)]
+    [InlineData("delete", 0, 0, true), InlineData("compact", 4, 0, true), InlineData("compact", 0, 50, false)]
+    public async Task Replica_has_all_records_when_it_rejoins_the_ISR(string policy, int segment, int keptPercent, bool hasCrashed)
+    {
+        await StartAsync(policy);
+        await _leader.Stop();
+        Damage(_leader, segment, keptPercent, hasCrashed);
+        var problems = new DataCheck(_leader.Data).Run(default).ToList();
+        await _leader.Start();
+        AssertReplicas(All);
+        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+        Assert.Contains(problems, problem => problem.Description.Contains($"to {segment + 1} are missing", StringComparison.Ordinal));
+    }
+
+    [Theory, InlineData(0, 0, false), InlineData(4, 0, false), InlineData(4, 75, true)]
+    public async Task Last_leader_neither_skips_its_gap_nor_leads_once_a_peer_is_back(int segment, int keptPercent, bool hasCrashed)
+    {
+        await StartAsync(minIsr: hasCrashed ? 1 : 2);
+        await StopBothAsync();
+        Damage(_leader, segment, keptPercent, hasCrashed);
+        await _leader.Start();
+        Polling.Until(() => _leader.Replicas.Find("t", 0) is { State.IsLeader: true, View.HighWatermark: 9 });
+        using (var client = _leader.Connect())
+        {
+            var fetched = client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, segment + 1)), 12);
+            Assert.Equal(ErrorCode.KafkaStorageError, fetched.Responses[0].Partitions[0].ErrorCode);
+        }
+
+        // The evidence must survive a clean shutdown.
+        await _leader.Stop();
+        await _leader.Start();
+        await _follower.Start();
+        Polling.Until(() => Partition.Leader == 2);
+        AssertReplicas(All);
+    }
+
+    [Theory, InlineData(0, 0, "2 3 4 5 6 7 8"), InlineData(4, 75, "0 1 2 3 4 6 7 8")]
+    public async Task Gap_of_all_replicas_is_accepted_without_a_new_copy(int segment, int keptPercent, string expected)
+    {
+        await StartAsync();
+        await StopBothAsync();
+        Damage(_leader, segment, keptPercent);
+        Damage(_follower, segment, keptPercent);
+        await StartBothAsync();
+        AssertReplicas(expected);
+        Assert.All(_nodes, node => Assert.Empty(Directory.GetDirectories(node.Data, "*-stray")));
+    }
+
+    [Fact]
+    public async Task Replica_that_has_lost_the_fewest_old_segments_decides_the_log_start()
+    {
+        await StartAsync();
+        await StopBothAsync();
+        Damage(_follower, 0);
+        Damage(_leader, 0);
+        Damage(_leader, 2);
+        await StartBothAsync();
+        Polling.Until(() => Partition.Leader == 2);
+        AssertReplicas("2 3 4 5 6 7 8");
+    }
+
+    [Fact]
+    public async Task Crashed_last_leader_without_its_newest_segments_stays_offline()
+    {
+        await StartAsync(minIsr: 1);
+        await StopBothAsync();
+        Damage(_leader, 6, hasCrashed: true);
+        Damage(_leader, 8);
+        await _leader.Start();
+        Assert.Null(_leader.Replicas.Find("t", 0));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Coordinator_loads_its_groups_after_the_gap_is_resolved(bool isShared)
+    {
+        _topic = "__consumer_offsets";
+        await CreateAsync("compact", minIsr: 2);
+        _controller.CreateTopic("t", 30);
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
+        for (var i = 0; i < 30; i++)
+        {
+            await admin.Groups.SetOffsetsAsync("g", new Dictionary<TopicPartition, GroupOffset> { [new("t", i)] = new(i) });
+        }
+
+        await StopBothAsync();
+        Array.ForEach<TestNode>(isShared ? [_leader, _follower] : [_leader], node => Damage(node, 0));
+        var lost = isShared ? int.Parse(Path.GetFileNameWithoutExtension(GetFiles(_leader, "*.log")[0])) : 0;
+        await StartBothAsync();
+        Assert.Equal(30 - lost, (await admin.Groups.GetOffsetsAsync("g")).Count);
+        Polling.Until(() => Partition.Isr.Length == 2);
+    }
+
+    private string[] GetFiles(TestNode node, string pattern) => [.. Directory.GetFiles(node.At($"data/{_topic}-0"), pattern).Order()];
+
+    private void Damage(TestNode node, int segment, int keptPercent = 0, bool hasCrashed = false)
+    {
+        if (keptPercent == 0)
+        {
+            Array.ForEach(GetFiles(node, $"{segment:D20}.*"), File.Delete);
+        }
+        else
+        {
+            using var file = File.OpenWrite(GetFiles(node, $"{segment:D20}.log").Single());
+            file.SetLength(file.Length * keptPercent / 100);
+        }
+
+        if (hasCrashed)
+        {
+            Array.ForEach([".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"], name =>
+                File.Delete(node.At($"data/{name}"))
+            );
+        }
+    }
+
+    private void AssertReplicas(string expected)
+    {
+        Polling.Until(() => Partition.Isr.Length == 2);
+        foreach (var node in (TestNode[])[_leader, _follower])
+        {
+            Polling.Until(() => node.Replicas.Find("t", 0)?.View.LogEndOffset == 9);
+            var values = GetFiles(node, "*.log").SelectMany(file => PartitionServer.Values(File.ReadAllBytes(file)));
+            Assert.Equal(expected, string.Join(' ', values.Select(value => value.Trim())));
+            Assert.Equal(expected[0] - '0', node.Replicas.Find("t", 0)!.View.LogStartOffset);
+        }
+    }
+
+    private async Task StopBothAsync()
+    {
+        await _follower.Stop();
+        await _leader.Stop();
+    }
+
+    private async Task StartBothAsync()
+    {
+        await _leader.Start();
+        await _follower.Start();
+    }
+
+    private async Task StartAsync(string policy = "delete", int minIsr = 2)
+    {
+        await CreateAsync(policy, minIsr);
+        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = Address, LingerMs = 0 });
+        foreach (var value in All.Split(' '))
+        {
+            await producer.SendAsync(new ProduceRecord<string, string>("t", value, value.PadRight(400)));
+        }
+    }
+
+    private async Task CreateAsync(string policy, int minIsr)
+    {
+        _controller = TestNode.With(
+            ["data"],
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}",
+            "offsets.topic.num.partitions=1"
+        );
+        _controller.OpensController = true;
+        _nodes.Push(_controller);
+        await _controller.Start();
+        (_follower, _leader) = (await JoinAsync(2), await JoinAsync(3));
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = _topic,
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [3, 2] }],
+            Configs =
+            [
+                new() { Name = "min.insync.replicas", Value = $"{minIsr}" },
+                new() { Name = "cleanup.policy", Value = policy },
+                new() { Name = "internal.segment.bytes", Value = "1024" },
+            ],
+        };
+        using var client = _leader.Connect();
+        Assert.Equal(
+            ErrorCode.None,
+            client.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode
+        );
+    }
+
+    private async Task<TestNode> JoinAsync(int id)
+    {
+        var node = TestNode.With(
+            ["data"],
+            "process.roles=broker",
+            $"node.id={id}",
+            $"listeners=PLAINTEXT://127.0.0.1:{Ports.Take()}",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}",
+            "offsets.topic.num.partitions=1",
+            "barnabas.log.journal=off",
+            "replica.fetch.backoff.ms=50",
+            "replica.fetch.wait.max.ms=50",
+            "broker.heartbeat.interval.ms=100"
+        );
+        _nodes.Push(node);
+        await node.Start();
+        return node;
+    }
+}
