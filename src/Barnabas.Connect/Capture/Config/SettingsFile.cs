@@ -129,7 +129,7 @@ internal static class SettingsFile
             {
                 // The last line of a key applies. For an exclusion, that would publish what the earlier line hides.
                 if (
-                    key is "tables" or "tables.exclude" or "columns.include" or "columns.exclude"
+                    (key is "tables" or "tables.exclude" || key.StartsWith("columns.", StringComparison.Ordinal))
                     && entries.ContainsKey(key)
                     && NamePattern.SplitList(earlier.Value).Except(NamePattern.SplitList(entry.Value)).Any()
                 )
@@ -197,7 +197,7 @@ internal static class SettingsFile
         var source = values.Convert("source", () => SourceUrl.Parse(url, tls ?? (caFile is null ? null : SourceTls.VerifyFull)));
         string[] foreign =
             source.Kind == SourceKind.PostgreSql
-                ? ["source.server.id", "source.allow.public.key.retrieval"]
+                ? ["source.server.id", "source.allow.public.key.retrieval", .. TypeAliases.Keys]
                 : ["source.slot", "source.publication", "include.unknown.datatypes"];
         if (Array.Find(foreign, key => values.Find(key) is not null) is { } unused)
         {

@@ -19,6 +19,7 @@ internal sealed class ChangeEncoder : IChangeEncoder
     private readonly ValueMasker _masks = new();
     private readonly ConditionalWeakTable<Table, TablePlan> _plans = [];
     private (Table? Table, TablePlan Plan) _last;
+    private InheritedKeys _inherited = new([], default);
 
     /// <exception cref="ConnectException">The routing settings are invalid.</exception>
     public ChangeEncoder(CaptureSettings settings)
@@ -27,6 +28,13 @@ internal sealed class ChangeEncoder : IChangeEncoder
         _router = new Router(settings);
         _writers = new RecordWriters(settings);
         _statements = new StatementEncoder(settings, _router, _writers);
+    }
+
+    public void Inherit(IEnumerable<InheritedKey> keys)
+    {
+        _inherited = new InheritedKeys(keys, _settings.Output.KeyEncoding);
+        _plans.Clear();
+        _last = default;
     }
 
     public TopicRoute? Route(Change change) =>
@@ -131,9 +139,10 @@ internal sealed class ChangeEncoder : IChangeEncoder
 
     private TablePlan CreatePlan(Table table)
     {
+        var declared = _settings.Output.Aliases.Apply(table);
         ITableEncoder encoder = _settings.Output.IsOutbox(table.Name)
-            ? new OutboxEncoder(_settings, table, _router, _writers)
-            : new RowEncoder(_settings, table, _router, _writers);
+            ? new OutboxEncoder(_settings, declared, _router, _writers, _inherited)
+            : new RowEncoder(_settings, declared, _router, _writers, _inherited);
         var required = Enumerable
             .Range(0, table.Columns.Length)
             .Where(slot => _settings.Output.HasSchemas && !table.Columns[slot].IsNullable);

@@ -14,22 +14,24 @@ namespace Barnabas.Connect.Capture.Formats;
 internal sealed class RecordKey
 {
     private readonly RecordWriters _writers;
-    private readonly Field[] _fields;
     private readonly Field[] _outsidePrimaryKey;
 
     /// <exception cref="ConnectException">A column of the key is missing or excluded.</exception>
-    public RecordKey(CaptureSettings settings, Table table, RecordWriters writers)
+    public RecordKey(CaptureSettings settings, Table table, RecordWriters writers, InheritedKeys inherited, string topic)
     {
         _writers = writers;
         Table = new Table(table.Name, table.Columns, SelectColumns(settings, table));
-        _fields = Array.ConvertAll(Table.Key, slot => new Field(table, slot));
-        _outsidePrimaryKey = Array.FindAll(_fields, field => !table.Key.Contains(field.Slot));
-        Schema = new(ConnectSchema.CreateStruct(settings.GetSchemaName(table.Name, "Key"), writers.Key.Describe(_fields)), isKey: true);
-        Definition = Table.KeyDefinition + (_fields.Length == 0 ? "" : DescribeEncoding(settings));
+        Fields = Array.ConvertAll(Table.Key, slot => new Field(table, slot));
+        _outsidePrimaryKey = Array.FindAll(Fields, field => !table.Key.Contains(field.Slot));
+        Schema = new(ConnectSchema.CreateStruct(settings.GetSchemaName(table.Name, "Key"), writers.Key.Describe(Fields)), isKey: true);
+        Schema = inherited.Find(table.Name, Schema).GetValueOrDefault(topic, Schema);
+        Definition = Table.KeyDefinition + (Fields.Length == 0 ? "" : DescribeEncoding(settings));
     }
 
     /// <summary>The table, with this key in place of its primary key.</summary>
     public Table Table { get; }
+
+    public Field[] Fields { get; }
 
     public RecordSchema Schema { get; }
 
@@ -40,7 +42,7 @@ internal sealed class RecordKey
     /// <exception cref="ConnectException">The row lacks a value of the key.</exception>
     public OptionalBytes Write(Row row, IRecordWriter output)
     {
-        if (_fields.Length == 0)
+        if (Fields.Length == 0)
         {
             return OptionalBytes.Null;
         }
@@ -57,7 +59,7 @@ internal sealed class RecordKey
         }
 
         _writers.Key.Data.Begin(Schema, output);
-        _writers.Key.WriteStruct(Schema.Root, _fields, row, output);
+        _writers.Key.WriteStruct(Schema.Root, Fields, row, output);
         return _writers.Key.Data.End();
     }
 
@@ -65,7 +67,7 @@ internal sealed class RecordKey
     public ReadOnlySpan<byte> WriteJson(Row row)
     {
         _writers.JsonKey.Data.Reset();
-        _writers.JsonKey.WriteStruct(Schema.Root, _fields, row, null);
+        _writers.JsonKey.WriteStruct(Schema.Root, Fields, row, null);
         return _writers.JsonKey.Data.End().Span;
     }
 
@@ -117,7 +119,7 @@ internal sealed class RecordKey
             return $"; {encoding} {XxHash3.HashToUInt64(Schema.JsonPrefix):x}";
         }
 
-        var usual = new ColumnWriter(settings with { Output = new() }, encoding).Describe(_fields);
+        var usual = new ColumnWriter(settings with { Output = new() }, encoding).Describe(Fields);
         var text = new StringBuilder(encoding == RecordEncoding.Json ? "" : $"; {encoding}");
         foreach (var (field, (name, schema)) in Schema.Root.Fields.Zip(usual))
         {

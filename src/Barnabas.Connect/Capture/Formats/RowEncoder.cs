@@ -16,12 +16,12 @@ internal sealed class RowEncoder : ITableEncoder
     private ITableFormat? _keyOnlyFormat;
 
     /// <exception cref="ConnectException">The settings do not fit the table.</exception>
-    public RowEncoder(CaptureSettings settings, Table table, Router router, RecordWriters writers)
+    public RowEncoder(CaptureSettings settings, Table table, Router router, RecordWriters writers, InheritedKeys inherited)
     {
         (_settings, _table, _writers) = (settings, table, writers);
-        Key = new RecordKey(settings, table, writers);
-        Partitioner = router.CreatePartitioner(Key.Table);
         Topic = router.GetTopic(table.Name);
+        Key = new RecordKey(settings, table, writers, inherited, Topic.Name);
+        Partitioner = router.CreatePartitioner(Key.Table);
         Format = CreateFormat(keyOnly: false);
     }
 

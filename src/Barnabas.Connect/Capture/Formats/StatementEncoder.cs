@@ -53,7 +53,7 @@ internal sealed class StatementEncoder(CaptureSettings settings, Router router, 
             key = writers.Key.Data.End();
         }
 
-        var format = new DebeziumFormat(settings, change.Table, Field.GetImage(change.Table), writers.Value);
+        var format = new DebeziumFormat(settings, change.Table, Field.GetImage(settings.Output.Aliases.Apply(change.Table)), writers.Value);
         foreach (var partition in router.GetPartitions(change.Table.Name, topic))
         {
             format.WriteRow(change, ChangeKind.Truncate, new RecordTarget(output, partition, key));

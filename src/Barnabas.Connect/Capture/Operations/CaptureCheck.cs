@@ -6,6 +6,7 @@ using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Capture.Takeover;
 
 namespace Barnabas.Connect.Capture.Operations;
 
@@ -65,6 +66,7 @@ internal sealed class CaptureCheck(CaptureSettings settings)
             Findings.AddRange(new FilterCheck(settings, await source.ListObjectsAsync(cancellationToken), _ => false).Run());
             var tables = await source.DescribeTablesAsync(cancellationToken);
             Findings.AddRange(tables.SelectMany(MaskCheck.Run));
+            Findings.AddRange(state.HasRun || settings.Format == CaptureFormat.Canal ? [] : tables.SelectMany(TextColumnCheck.Run));
             var (routes, findings) = RouteCheck.Run(settings, tables);
             Routes.AddRange(routes.OrderBy(route => route.Table.ToString(), StringComparer.Ordinal));
             Findings.AddRange(findings);
@@ -123,9 +125,21 @@ internal sealed class CaptureCheck(CaptureSettings settings)
             }
         }
 
+        var takeover = control.CreateTakeoverCheck(settings, state);
         try
         {
-            Findings.AddRange(await new EncodingCheck(settings, control, state).RunAsync(Routes, Topics, cancellationToken));
+            await takeover.RunAsync(Routes, cancellationToken);
+        }
+        catch (Exception failure) when (failure is ConnectException or SourceUnavailableException)
+        {
+            AddError($"cannot compare the existing records: {failure.Message}");
+        }
+
+        Findings.AddRange(takeover.Findings);
+        try
+        {
+            var inherited = new InheritedKeys(takeover.Keys, settings.Output.KeyEncoding);
+            Findings.AddRange(await new EncodingCheck(settings, control, state, inherited).RunAsync(Routes, Topics, cancellationToken));
             Findings.AddRange(await control.CheckTailsAsync(state, settings, new ChangeEncoder(settings), cancellationToken));
         }
         catch (ConnectException invalidRouting)

@@ -1,5 +1,6 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Config.Output;
+using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Formats.Debezium;
 using Barnabas.Connect.Capture.Formats.Encodings;
 using Barnabas.Connect.Capture.Pipeline;
@@ -10,7 +11,7 @@ using Barnabas.Connect.Capture.Sources;
 namespace Barnabas.Connect.Capture.Operations;
 
 /// <summary>Finds the topics and subjects that would reject the records of a capture. Owned by one <see cref="CaptureCheck"/>.</summary>
-internal sealed class EncodingCheck(CaptureSettings settings, CaptureControl control, StoredState state)
+internal sealed class EncodingCheck(CaptureSettings settings, CaptureControl control, StoredState state, InheritedKeys inherited)
 {
     private readonly List<Finding> _findings = [];
 
@@ -25,11 +26,12 @@ internal sealed class EncodingCheck(CaptureSettings settings, CaptureControl con
     )
     {
         List<(string Topic, RecordSchema? Schema)> schemas = [];
-        foreach (var encoder in routes.Select(route => route.Encoder).OfType<Formats.RowEncoder>())
+        foreach (var encoder in routes.Select(route => route.Encoder).OfType<RowEncoder>())
         {
             var (name, hasKey) = (encoder.Topic.Name, encoder.Key.Table.Key.Length > 0);
             CheckValidation(topics[name], hasKey);
-            schemas.AddRange((name, hasKey ? encoder.Key.Schema : null), (name, encoder.Format.Schema));
+            var key = inherited.Find(encoder.Key.Table.Name, encoder.Key.Schema).GetValueOrDefault(name, encoder.Key.Schema);
+            schemas.AddRange((name, hasKey ? key : null), (name, encoder.Format.Schema));
             if (HasAvroKeys && topics[name] is { IsCompacted: true } && settings.Output.WritesTruncations(settings.Format))
             {
                 Warn($"the topic {name} is compacted, so it receives no truncations with Avro keys; add skipped.operations=t");

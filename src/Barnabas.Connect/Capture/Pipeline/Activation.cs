@@ -4,6 +4,7 @@ using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Capture.Takeover;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
@@ -91,7 +92,9 @@ internal sealed class Activation
         Status.Update(status => status with { Position = stored?.Position, Sequence = stored?.Sequence ?? 0, Snapshot = progress });
         if (!_isChecked)
         {
-            await CheckSettingsAsync(state, cancellationToken);
+            var checkedSource = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
+            var objects = await CheckSettingsAsync(checkedSource, state, cancellationToken);
+            await TakeOverAsync(checkedSource, state, objects, cancellationToken);
             var isRepaired = await new TopicRepair(this).RunAsync(state, cancellationToken);
             _isChecked = true;
             if (isRepaired)
@@ -150,16 +153,17 @@ internal sealed class Activation
 
     private void WriteSettings() => Writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateEntry(Settings)));
 
-    private async Task CheckSettingsAsync(StoredState state, CancellationToken cancellationToken)
+    /// <summary>Returns the objects of the database, with which it has checked the filter.</summary>
+    private async Task<IReadOnlyList<CatalogObject>> CheckSettingsAsync(
+        ISource source,
+        StoredState state,
+        CancellationToken cancellationToken
+    )
     {
         var check = new SettingsCheck(Settings, state);
-        var source = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
-        List<Finding> findings =
-        [
-            .. await source.CheckAsync(cancellationToken),
-            .. check.CheckFilter(await source.ListObjectsAsync(cancellationToken)),
-            .. check.CheckFormat(),
-        ];
+        List<Finding> findings = [.. await source.CheckAsync(cancellationToken)];
+        var objects = await source.ListObjectsAsync(cancellationToken);
+        findings.AddRange([.. check.CheckFilter(objects), .. check.CheckFormat()]);
         if (
             Settings.Output is { Outbox: not null } or { CustomKeys.Count: > 0 }
             && findings.TrueForAll(each => each.IsTolerable || !each.IsError)
@@ -169,8 +173,62 @@ internal sealed class Activation
             findings.AddRange(routing.Findings.Select(finding => finding with { IsTolerable = true }));
         }
 
-        // A restart or a takeover must not fail for a problem with which the previous instance would have continued.
-        var hasRun = state.HasRun;
+        Report(findings, state.HasRun);
+        return objects;
+    }
+
+    /// <summary>Compares the new tables with their topics, and commits the key schemas to keep before any record uses them.</summary>
+    private async Task TakeOverAsync(
+        ISource source,
+        StoredState state,
+        IReadOnlyList<CatalogObject> objects,
+        CancellationToken cancellationToken
+    )
+    {
+        var check = new TakeoverCheck(Settings, state, Admin, Clients);
+        var added = objects
+            .Where(each => each.Kind == ObjectKind.Table)
+            .Select(each => each.Name)
+            .Except(state.ReadTables().Select(table => table.Name));
+        try
+        {
+            if (!state.HasRun || added.Any(Settings.Tables.Includes))
+            {
+                await check.RunAsync(
+                    RouteCheck.Run(Settings, await source.DescribeTablesAsync(cancellationToken)).Routes,
+                    cancellationToken
+                );
+            }
+        }
+        catch (ConnectException failure) when (state.HasRun)
+        {
+            Log.Warning($"The capture cannot compare its new tables with their topics: {failure.Message}");
+        }
+
+        Report(check.Findings, state.HasRun);
+        var stored = state.ReadInheritedKeys();
+        if (!stored.ToHashSet().SetEquals(check.Keys))
+        {
+            foreach (var key in stored.Except(check.Keys))
+            {
+                Writer.SetState(StateRecords.GetKey(key), null);
+            }
+
+            foreach (var key in check.Keys.Except(stored))
+            {
+                Writer.SetState(StateRecords.GetKey(key), StateRecords.Write(key));
+                Log.Information($"The keys of {key.Table} keep the schema that they have in the topic {key.Topic}.");
+            }
+
+            await Writer.CommitAsync();
+        }
+
+        Encoder.Inherit(check.Keys);
+    }
+
+    private void Report(List<Finding> findings, bool hasRun)
+    {
+        // A restart or a standby must not fail for a problem with which the previous instance would have continued.
         var errors = findings.FindAll(finding => finding.IsError && !(finding.IsTolerable && hasRun));
         LogNew(findings.Except(errors));
         if (errors.Count > 0)

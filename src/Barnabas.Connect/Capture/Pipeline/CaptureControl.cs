@@ -4,6 +4,7 @@ using Barnabas.Client;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Capture.Takeover;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
@@ -72,6 +73,8 @@ internal sealed class CaptureControl : IAsyncDisposable
         var losses = await check.FindLossesAsync(state, encoder, cancellationToken);
         return [.. findings, .. TopicRepair.Repair(losses, new SnapshotLedger(state.ReadTables(), settings.Snapshot), state)];
     }
+
+    public TakeoverCheck CreateTakeoverCheck(CaptureSettings settings, StoredState state) => new(settings, state, _admin, _clients);
 
     /// <summary>Requests new snapshots of tables named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
     public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Formats.Encodings;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Protocol.Records;
@@ -28,6 +29,9 @@ internal sealed record TopicLayout(string Name, int Partitions, bool IsCompacted
 /// <summary>Routes changes and renders them as records. The pipeline calls it from one thread at a time.</summary>
 internal interface IChangeEncoder
 {
+    /// <summary>Replaces the key schemas that the capture has taken over.</summary>
+    void Inherit(IEnumerable<InheritedKey> keys);
+
     /// <summary>
     /// Returns the topic of a change from its kind and its table's name. The result is null for a statement that is not published, and
     /// for an outbox, where each row selects its topic.

@@ -62,7 +62,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
         _pending.Clear();
         foreach (var (topic, schema) in pending)
         {
-            var subject = GetSubject(topic, schema);
+            var subject = GetSubject(topic, schema.IsKey);
             if (await CallAsync(subject, () => RegisterAsync(subject, schema, cancellationToken)) is not { } id)
             {
                 return false;
@@ -84,7 +84,12 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
     /// <inheritdoc cref="RegisterPendingAsync" path="/exception"/>
     public async Task CheckAsync(string topic, RecordSchema schema, CancellationToken cancellationToken)
     {
-        var (subject, request) = (GetSubject(topic, schema), new RegistrySchema(schema.AvroText));
+        var (subject, request) = (GetSubject(topic, schema.IsKey), new RegistrySchema(schema.AvroText));
+        if (await CallAsync(subject, () => FindInheritedIdAsync(subject, schema, cancellationToken)) is not null)
+        {
+            return;
+        }
+
         if (await CallAsync(subject, () => FindLatestAsync(subject, cancellationToken)) is not { } latest || IsSame(latest, request))
         {
             return;
@@ -93,10 +98,19 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
         var result = await CallAsync(subject, () => Client.CheckAsync(subject, request, normalizes: false, cancellationToken));
         if (!result.IsCompatible)
         {
-            throw CreateIncompatibleError(subject, string.Join("; ", result.Messages ?? []));
+            throw CreateIncompatibleError(subject, string.Join("; ", result.Messages ?? []) + DescribeRenaming(latest, schema));
         }
 
-        WarnOfNewKey(subject, schema);
+        WarnOfNewKey(subject, schema, latest);
+    }
+
+    /// <summary>Returns the Avro schema of an existing record, or null if the topic's subject has none with that ID.</summary>
+    /// <inheritdoc cref="RegisterPendingAsync" path="/exception"/>
+    public async Task<string?> FindTextAsync(string topic, bool isKey, int id, CancellationToken cancellationToken)
+    {
+        var subject = GetSubject(topic, isKey);
+        var version = await CallAsync(subject, () => FindVersionAsync(subject, id, cancellationToken));
+        return Parse(version) is null ? null : version!.Schema;
     }
 
     /// <summary>Verifies the URL and the credentials.</summary>
@@ -106,7 +120,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
 
     public void Dispose() => _client?.Dispose();
 
-    private static string GetSubject(string topic, RecordSchema schema) => $"{topic}-{(schema.IsKey ? "key" : "value")}";
+    private static string GetSubject(string topic, bool isKey) => $"{topic}-{(isKey ? "key" : "value")}";
 
     private static ConnectException CreateIncompatibleError(string subject, string reason) =>
         new(
@@ -160,8 +174,41 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
     private static bool IsSame(RegistrySchema latest, RegistrySchema request) =>
         Parse(latest) is { } parsed && JsonNode.DeepEquals(parsed, Parse(request));
 
+    private static string DescribeRenaming(RegistrySchema latest, RecordSchema schema)
+    {
+        static string GetNamespace(RegistrySchema version) => $"{(Parse(version) as JsonObject)?["namespace"]}";
+        var (existing, written) = (GetNamespace(latest), GetNamespace(new RegistrySchema(schema.AvroText)));
+        return existing == written ? "" : $" (the namespace {existing} becomes {written}; check name and schema.name.adjustment.mode)";
+    }
+
+    // The existing keys need not have the subject's latest version.
+    private async Task<int?> FindInheritedIdAsync(string subject, RecordSchema schema, CancellationToken cancellationToken)
+    {
+        if (schema.Inherited is not { Id: { } id, Text: var text })
+        {
+            return null;
+        }
+
+        if (await FindVersionAsync(subject, id, cancellationToken) is { } version && IsSame(version, new RegistrySchema(text)))
+        {
+            return id;
+        }
+
+        if (ledger.FindId(subject) is null)
+        {
+            warn($"The subject {subject} lacks the schema ID {id} of the existing keys, so rows can move to other partitions.");
+        }
+
+        return null;
+    }
+
     private async Task<int?> RegisterAsync(string subject, RecordSchema schema, CancellationToken cancellationToken)
     {
+        if (await FindInheritedIdAsync(subject, schema, cancellationToken) is { } inherited)
+        {
+            return inherited;
+        }
+
         var latest = await FindLatestAsync(subject, cancellationToken);
         var request = new RegistrySchema(schema.AvroText);
         if (schema.LacksColumns)
@@ -190,7 +237,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
         var registered = await Client.RegisterAsync(subject, request, normalizes: false, cancellationToken);
         if (latest is not null && latest.Id != registered.Id)
         {
-            WarnOfNewKey(subject, schema);
+            WarnOfNewKey(subject, schema, latest);
         }
 
         return registered.Id;
@@ -199,35 +246,35 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
             $"{field["name"]}" == name && field["type"] is JsonArray and [var first, _] && $"{first}" == "null";
     }
 
-    private void WarnOfNewKey(string subject, RecordSchema schema)
+    private void WarnOfNewKey(string subject, RecordSchema schema, RegistrySchema latest)
     {
         if (schema.IsKey)
         {
             warn(
-                $"The key's schema differs from the latest version of {subject}. Its ID is part of each key, so the records of a row can "
-                    + "move to another partition, and compaction keeps the earlier ones."
+                $"The key's schema differs from the latest version of {subject}{DescribeRenaming(latest, schema)}. Its ID is part of "
+                    + "each key, so the records of a row can move to another partition, and compaction keeps the earlier ones."
             );
         }
     }
 
     // In another registry, the ID is missing or belongs to other subjects. Deleted versions count, because they remain readable.
-    private async Task<bool> HasVersionAsync(string subject, int id, CancellationToken cancellationToken)
+    private async Task<RegistrySchema?> FindVersionAsync(string subject, int id, CancellationToken cancellationToken)
     {
         foreach (var version in (await Client.ListVersionsAsync(subject, includesDeleted: true, cancellationToken)).OrderDescending())
         {
-            if ((await Client.GetVersionAsync(subject, version, includesDeleted: true, cancellationToken)).Id == id)
+            if (await Client.GetVersionAsync(subject, version, includesDeleted: true, cancellationToken) is var found && found.Id == id)
             {
-                return true;
+                return found;
             }
         }
 
-        return false;
+        return null;
     }
 
     /// <exception cref="ConnectException">The registry lacks a schema that the capture has used.</exception>
     private async Task<RegistrySchema?> FindLatestAsync(string subject, CancellationToken cancellationToken)
     {
-        if (_verified.Add(subject) && ledger.FindId(subject) is { } id && !await HasVersionAsync(subject, id, cancellationToken))
+        if (_verified.Add(subject) && ledger.FindId(subject) is { } id && await FindVersionAsync(subject, id, cancellationToken) is null)
         {
             throw SchemaLedger.CreateLossError(subject, id);
         }

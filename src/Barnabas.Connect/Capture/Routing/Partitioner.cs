@@ -42,6 +42,13 @@ internal abstract class Partitioner
     {
         public override int[] Columns => columns;
 
+        /// <summary>Returns the partition of a row in a message, from the text of each named column.</summary>
+        public int GetPartition(Func<string, string> getText) =>
+            JavaHash.ToPartition(
+                columns.Aggregate(seed, (hash, slot) => hash ^ JavaHash.Compute(getText(table.Columns[slot].Name))),
+                partitions
+            );
+
         public override int GetPartition(Row row, ReadOnlySpan<byte> key, TopicLayout topic, CanalText text)
         {
             var hash = seed;

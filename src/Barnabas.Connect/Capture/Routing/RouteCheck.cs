@@ -16,6 +16,8 @@ internal sealed record TableRoute(TableName Table, TopicRoute Topic, string Part
 {
     /// <summary>The table's encoder. It is null for an outbox, whose <see cref="Topic"/> is only a template.</summary>
     public RowEncoder? Encoder { get; init; }
+
+    public OutboxEncoder? Outbox { get; init; }
 }
 
 /// <summary>Describes the routes of tables and their problems, for <c>capture check</c>. Stateless.</summary>
@@ -35,7 +37,7 @@ internal static class RouteCheck
                 if (encoders.GetEncoder(table) is OutboxEncoder outbox)
                 {
                     var template = new TopicRoute(settings.Output.Outbox!.Topic.Replacement, null);
-                    routes.Add(new TableRoute(table.Name, template, $"outbox events by {outbox.PartitionColumn}"));
+                    routes.Add(new TableRoute(table.Name, template, $"outbox events by {outbox.PartitionColumn}") { Outbox = outbox });
                     continue;
                 }
 
@@ -91,7 +93,10 @@ internal static class RouteCheck
                         + (settings.Output.Topics is null ? "collide; name their topics with canal.mq.dynamicTopic" : "collide")
                 ))
         );
-        return (routes, [.. findings.Distinct(), .. FindUnusedEntries(settings, tables)]);
+        return (
+            routes,
+            [.. findings.Distinct(), .. FindUnusedEntries(settings, tables), .. settings.Output.Aliases.FindUnusedEntries(tables)]
+        );
     }
 
     // After a typo, the records would silently have another topic or key.

@@ -17,6 +17,8 @@ internal static class OutputReader
         "bigint.unsigned.handling.mode",
         "event.converting.failure.handling.mode",
         "message.key.columns",
+        .. TypeAliases.Keys,
+        "static.fields",
         "key.encoding",
         "value.encoding",
         "schema.name.adjustment.mode",
@@ -62,6 +64,7 @@ internal static class OutputReader
             {
                 not ("skipped" or "include") when format == CaptureFormat.Canal => "the setting does not apply to format=canal; remove it",
                 "flat" when format != CaptureFormat.Flat => "the setting needs format=flat",
+                "static" when hasOutbox => "the setting does not apply to outbox events; remove it",
                 "outbox" when !hasOutbox => "the setting needs outbox.tables",
                 "registry" when !hasAvro => "the setting needs key.encoding=avro or value.encoding=avro",
                 "value" when value == RecordEncoding.String && !hasOutbox => "only the payloads of outbox.tables can be strings",
@@ -96,6 +99,8 @@ internal static class OutputReader
                 ("precise", UnsignedHandling.Precise)
             ) ?? default,
             CustomKeys = ReadCustomKeys(values),
+            Aliases = TypeAliases.Read(values),
+            StaticFields = ReadStaticFields(values),
             KeyEncoding = key,
             ValueEncoding = value,
             SchemaNames = ReadAdjustment(values, "schema.name.adjustment.mode", hasAvro),
@@ -139,6 +144,17 @@ internal static class OutputReader
                     }
                 ),
             ];
+
+    private static (string, string)[] ReadStaticFields(SettingValues values) =>
+        [
+            .. NamePattern
+                .SplitList(values.Find("static.fields"))
+                .Select(entry =>
+                    entry.Split(':', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } name, var text]
+                        ? (name, text)
+                        : throw values.Invalid("static.fields", "an entry is not NAME:TEXT; separate the entries with commas")
+                ),
+        ];
 
     private static CustomKey[] ReadCustomKeys(SettingValues values)
     {

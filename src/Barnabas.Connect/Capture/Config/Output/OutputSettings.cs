@@ -59,6 +59,11 @@ internal sealed record OutputSettings
 
     public IReadOnlyList<CustomKey> CustomKeys { get; init; } = [];
 
+    public TypeAliases Aliases { get; init; } = new();
+
+    /// <summary>The constant fields that end each value.</summary>
+    public IReadOnlyList<(string Name, string Text)> StaticFields { get; init; } = [];
+
     public RecordEncoding KeyEncoding { get; init; }
 
     public RecordEncoding ValueEncoding { get; init; }

@@ -21,12 +21,15 @@ internal sealed class DdlFormat(CaptureSettings settings, DataWriter key, DataWr
         field ??= new(
             CreateStruct(
                 $"{settings.GetConnector()}.SchemaChangeValue",
-                ("source", new SourceBlock(settings, new TableName("", "")).Schema),
-                ("ts_ms", ConnectSchema.Int64),
-                ("databaseName", OptionalText),
-                ("schemaName", OptionalText),
-                ("ddl", OptionalText),
-                ("tableChanges", ConnectSchema.CreateArray(CreateTableChange()))
+                [
+                    ("source", new SourceBlock(settings, new TableName("", "")).Schema),
+                    ("ts_ms", ConnectSchema.Int64),
+                    ("databaseName", OptionalText),
+                    ("schemaName", OptionalText),
+                    ("ddl", OptionalText),
+                    ("tableChanges", ConnectSchema.CreateArray(CreateTableChange())),
+                    .. EnvelopeField.Describe(EnvelopeField.CreateStatic(settings.Output)),
+                ]
             )
         );
 
@@ -48,6 +51,11 @@ internal sealed class DdlFormat(CaptureSettings settings, DataWriter key, DataWr
         value.WriteStringOrNull(value.BeginField(fields[4]), change.Sql);
         value.BeginArray(value.BeginField(fields[5]), 0);
         value.EndArray();
+        foreach (var (field, constant) in fields[6..].Zip(settings.Output.StaticFields))
+        {
+            value.WriteStringOrNull(value.BeginField(field), constant.Text);
+        }
+
         value.EndStruct();
         output.Write(0, key.End(), value.End());
     }

@@ -11,6 +11,7 @@ internal sealed class DebeziumFormat : ITableFormat
     private readonly Field[] _fields;
     private readonly ColumnWriter _columns;
     private readonly SourceBlock _source;
+    private readonly EnvelopeField[] _outer;
     private readonly bool _writesTombstones;
 
     public DebeziumFormat(CaptureSettings settings, Table table, Field[] fields, ColumnWriter columns)
@@ -19,6 +20,7 @@ internal sealed class DebeziumFormat : ITableFormat
         _columns = columns;
         _source = new SourceBlock(settings, table.Name);
         _writesTombstones = settings.Output.WritesTombstones;
+        _outer = [.. EnvelopeField.Outer, .. EnvelopeField.CreateStatic(settings.Output)];
         var row = ConnectSchema.CreateStruct(settings.GetSchemaName(table.Name, "Value"), columns.Describe(fields)).ToOptional();
         var transaction = ConnectSchema.CreateStruct("event.block", EnvelopeField.Describe(EnvelopeField.Transaction));
         var envelope = ConnectSchema.CreateStruct(
@@ -28,7 +30,7 @@ internal sealed class DebeziumFormat : ITableFormat
                 ("after", row),
                 ("source", _source.Schema),
                 ("transaction", transaction with { IsOptional = true, Version = 1 }),
-                .. EnvelopeField.Describe(EnvelopeField.Outer),
+                .. EnvelopeField.Describe(_outer),
             ]
         );
         Schema = new RecordSchema(envelope with { Version = 2 }) { LacksColumns = table.Columns.Length == 0 };
@@ -47,7 +49,7 @@ internal sealed class DebeziumFormat : ITableFormat
         _source.Write(writer, e);
         writer.WriteNull(writer.BeginField(fields[3]));
         var next = 4;
-        foreach (var field in EnvelopeField.Outer)
+        foreach (var field in _outer)
         {
             field.Write(writer, writer.BeginField(fields[next++]), e);
         }

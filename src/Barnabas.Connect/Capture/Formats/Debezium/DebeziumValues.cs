@@ -289,6 +289,9 @@ internal sealed class DebeziumValues(DataWriter writer, UnsignedHandling unsigne
             case ColumnType.Integer when schema.Type == ConnectType.Bytes && writer is not TextDataWriter:
                 WriteUnscaled(schema, (ulong)value);
                 break;
+            case ColumnType.Integer when value > int.MaxValue && schema.Type == ConnectType.Int32 && writer.IsTyped:
+                Reject(schema, $"the number exceeds 31 bits, so the column must be removed from {TypeAliases.Int32Key}");
+                break;
             case ColumnType.Integer when column.IsUnsigned && unsigned != UnsignedHandling.Long:
                 WriteWide(schema, (ulong)value, "the number exceeds 63 bits, which needs bigint.unsigned.handling.mode");
                 break;

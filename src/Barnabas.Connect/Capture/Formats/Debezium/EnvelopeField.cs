@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Config.Output;
 using Barnabas.Connect.Capture.Formats.Encodings;
 using Barnabas.Connect.Capture.Rows;
 
@@ -47,6 +48,9 @@ internal sealed record EnvelopeField(string Name, ConnectSchema Schema, Envelope
 
     public static EnvelopeField CreateConstant(string name, ConnectSchema type, string? value) =>
         new(name, type, (writer, schema, in _) => writer.WriteStringOrNull(schema, value), FieldScope.Table);
+
+    public static EnvelopeField[] CreateStatic(OutputSettings output) =>
+        [.. output.StaticFields.Select(field => CreateConstant(field.Name, ConnectSchema.String.ToOptional(), field.Text))];
 
     public static (string Name, ConnectSchema Schema)[] Describe(EnvelopeField[] fields) =>
         Array.ConvertAll(fields, field => (field.Name, field.Schema));

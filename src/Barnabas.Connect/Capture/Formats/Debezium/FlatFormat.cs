@@ -25,7 +25,12 @@ internal sealed class FlatFormat : ITableFormat
         var deleted = new Addition("__deleted", ConnectSchema.String, (writer, schema, e, _) =>
             writer.Data.WriteString(schema, e.Kind == ChangeKind.Delete ? "true"u8 : "false"u8)
         );
-        _added = [.. Rewrites ? [deleted] : (Addition[])[], .. Resolve("flat.add.fields", settings.Output.Flat.Fields, source)];
+        _added =
+        [
+            .. Rewrites ? [deleted] : (Addition[])[],
+            .. Resolve("flat.add.fields", settings.Output.Flat.Fields, source),
+            .. EnvelopeField.CreateStatic(settings.Output).Select(field => AddField(field.Name, field)),
+        ];
         _headers = [.. Resolve("flat.add.headers", settings.Output.Flat.Headers, source)];
         Schema = new RecordSchema(
             ConnectSchema.CreateStruct(
@@ -71,6 +76,9 @@ internal sealed class FlatFormat : ITableFormat
         }
     }
 
+    private static Addition AddField(string name, EnvelopeField field) =>
+        new(name, field.Schema, (writer, schema, e, _) => field.Write(writer.Data, schema, e));
+
     private void WriteRecord(in RecordTarget target, OptionalBytes value, ChangeEvent change)
     {
         target.Write(value);
@@ -110,7 +118,7 @@ internal sealed class FlatFormat : ITableFormat
                     $"{key} names {path}, which the envelope does not have. Write op, ts_ms, before.COLUMN, after.COLUMN, or source.FIELD "
                         + $"with one of these fields: {string.Join(", ", source.Select(field => field.Name))}."
                 );
-            yield return new Addition(name, found.Schema, (writer, schema, e, _) => found.Write(writer.Data, schema, e));
+            yield return AddField(name, found);
         }
     }
 

@@ -13,13 +13,18 @@ internal sealed class RecordSchema(ConnectSchema root, bool isKey = false)
     /// <summary>True for the envelope of a truncation whose table's columns are not known.</summary>
     public bool LacksColumns { get; init; }
 
-    /// <summary>The bytes of <c>{"schema":…,"payload":</c>.</summary>
-    public byte[] JsonPrefix => field ??= Encoding.UTF8.GetBytes($"{{\"schema\":{{{Describe(root)}}},\"payload\":");
+    /// <summary>The schema that the configured encoding publishes in place of <see cref="Root"/>, or null.</summary>
+    public InheritedKey? Inherited { get; init; }
 
-    public string AvroText => field ??= AvroSchemaText.Create(root);
+    /// <summary>The bytes of <c>{"schema":…,"payload":</c>.</summary>
+    public byte[] JsonPrefix => field ??= CreateJsonPrefix(Inherited?.Text ?? $"{{{Describe(root)}}}");
+
+    public string AvroText => field ??= Inherited?.Text ?? AvroSchemaText.Create(root);
 
     /// <summary>The ID in the topic that was written last. Each session has other topic instances, and so requests the ID again.</summary>
     public (TopicLayout? Topic, int Id) Registration { get; set; }
+
+    public static byte[] CreateJsonPrefix(string schema) => Encoding.UTF8.GetBytes($"{{\"schema\":{schema},\"payload\":");
 
     // The text is part of a key, which determines the partition. Even the order of the properties must therefore be Connect's.
     private static string Describe(ConnectSchema schema)

@@ -22,8 +22,7 @@ internal sealed class OutboxEncoder : ITableEncoder
     private readonly Router _router;
     private readonly RecordWriters _writers;
     private readonly OutboxValue _value;
-    private readonly RecordSchema _keySchema;
-    private readonly Field _key;
+    private readonly Dictionary<string, RecordSchema> _inherited;
     private readonly Field? _timestamp;
     private readonly TextColumn _route;
     private readonly TextColumn? _partition;
@@ -31,11 +30,12 @@ internal sealed class OutboxEncoder : ITableEncoder
     private readonly Dictionary<string, (TopicRoute Topic, string Value)> _routes = new(StringComparer.Ordinal);
 
     /// <exception cref="ConnectException">The table lacks a column that the settings name.</exception>
-    public OutboxEncoder(CaptureSettings settings, Table table, Router router, RecordWriters writers)
+    public OutboxEncoder(CaptureSettings settings, Table table, Router router, RecordWriters writers, InheritedKeys inherited)
     {
         (_outbox, _table, _router, _writers) = (settings.Output.Outbox!, table, router, writers);
-        _key = Find("outbox.table.field.event.key", _outbox.KeyColumn);
-        _keySchema = new RecordSchema(writers.Key.Describe(_key.Column), isKey: true);
+        Key = Find("outbox.table.field.event.key", _outbox.KeyColumn);
+        KeySchema = new RecordSchema(writers.Key.Describe(Key.Column), isKey: true);
+        _inherited = inherited.Find(table.Name, KeySchema);
         _route = FindText("outbox.route.by.field", _outbox.RouteColumn);
         _timestamp = _outbox.TimestampColumn is { } time ? Find("outbox.table.field.event.timestamp", time) : null;
         if (
@@ -71,10 +71,14 @@ internal sealed class OutboxEncoder : ITableEncoder
         _value = new OutboxValue(settings, Find("outbox.table.field.event.payload", _outbox.PayloadColumn), envelope, writers.Value);
     }
 
+    public Field Key { get; }
+
+    public RecordSchema KeySchema { get; }
+
     public string KeyDefinition => "outbox";
 
     /// <summary>The column that determines the partition.</summary>
-    public string PartitionColumn => (_partition?.Field ?? _key).Column.Name;
+    public string PartitionColumn => (_partition?.Field ?? Key).Column.Name;
 
     public TopicRoute? Route(Change change, IRecordWriter output)
     {
@@ -94,8 +98,8 @@ internal sealed class OutboxEncoder : ITableEncoder
     public void Encode(Change change, TopicLayout topic, bool keyOnly, IRecordWriter output)
     {
         var row = change.After!;
-        _writers.Key.Data.Begin(_keySchema, output);
-        _writers.Key.Write(_keySchema.Root, _key, row, output);
+        _writers.Key.Data.Begin(_inherited.GetValueOrDefault(topic.Name, KeySchema), output);
+        _writers.Key.Write(KeySchema.Root, Key, row, output);
         var key = _writers.Key.Data.End();
         output.Write(
             GetPartition(row, key, topic),

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Runtime;
 
@@ -105,6 +106,7 @@ internal sealed record StoredTable(string Schema, string Table, TableStage Stage
 [JsonSerializable(typeof(StoredSettings))]
 [JsonSerializable(typeof(StoredTail))]
 [JsonSerializable(typeof(StoredSchema))]
+[JsonSerializable(typeof(InheritedKey))]
 [JsonSerializable(typeof(CaptureStatus))]
 internal sealed partial class StateRecords : JsonSerializerContext
 {
@@ -112,10 +114,15 @@ internal sealed partial class StateRecords : JsonSerializerContext
     public const string SettingsKey = "settings";
     public const string TailPrefix = "tail/";
     public const string SchemaPrefix = "schema/";
+    public const string InheritedPrefix = "key/";
     public const string TablePrefix = "table/";
     public const string SourcePrefix = "source/";
 
     public static string GetKey(TableName table) => $"{TablePrefix}{Uri.EscapeDataString(table.Schema)}/{Uri.EscapeDataString(table.Name)}";
+
+    public static string GetKey(InheritedKey key) => $"{InheritedPrefix}{key.Topic}/{key.Table}";
+
+    public static byte[] Write(InheritedKey value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.InheritedKey);
 
     public static byte[] Write(StoredCheckpoint value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredCheckpoint);
 

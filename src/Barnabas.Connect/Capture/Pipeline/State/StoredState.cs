@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Runtime;
 
@@ -74,6 +75,12 @@ internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
         [
             .. Select(StateRecords.SchemaPrefix)
                 .Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredSchema)),
+        ];
+
+    public List<InheritedKey> ReadInheritedKeys() =>
+        [
+            .. Select(StateRecords.InheritedPrefix)
+                .Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.InheritedKey)),
         ];
 
     public List<StoredTable> ReadTables() =>

@@ -1,0 +1,218 @@
+using System.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.SchemaRegistry;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Tests.Databases;
+using Barnabas.Connect.Tests.Output;
+using Barnabas.Connect.Tests.Pipeline;
+using Barnabas.Embedded.Registry;
+
+namespace Barnabas.Connect.Tests.Takeover;
+
+/// <summary>Starts captures on topics that already have records. In a record, an apostrophe stands for a quotation mark.</summary>
+[Trait("Category", "Slow")]
+[Collection(PostgreSql.TestDatabase.Collection)]
+public sealed class FirstRunTests : IAsyncDisposable
+{
+    private const string Table = "CREATE TABLE t (id bigint PRIMARY KEY, paid boolean);",
+        Typed = "key.encoding=json-with-schema",
+        Row = "{'after':{'id':1,'paid':null},'source':{},'op':'c'}",
+        Key = "{'schema':{'type':'struct','fields':[{'type':'int64','optional':false,'doc':'order id','field':'id'}]},'payload':{'id':1}}";
+
+    private LiveCapture _capture = null!;
+
+    private string Topic => _capture.GetTopic("t");
+
+    public ValueTask DisposeAsync() => _capture?.DisposeAsync() ?? default;
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.Engines), MemberType = typeof(LiveCapture))]
+    public async Task Key_keeps_its_existing_schema_until_its_type_changes(Engine engine)
+    {
+        await CreateAsync(Typed, engine);
+        await SendAsync(Key, Row);
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (1, true)");
+        await _capture.StopAsync();
+        await _capture.ResetAsync("snapshot");
+        await _capture.StartAsync();
+        await _capture.SyncAsync("ALTER TABLE t ALTER id SET DEFAULT 7; DELETE FROM t");
+
+        Assert.Equal("c c r d", await _capture.ReadOperationsAsync("t"));
+        Assert.Single((await _capture.ReadAsync("t")).DistinctBy(record => (record.Key, record.Partition)));
+        await _capture.SyncAsync(
+            $"ALTER TABLE t {(engine == Engine.PostgreSql ? "ALTER id TYPE" : "MODIFY id")} char(1); INSERT INTO t VALUES ('x', true)"
+        );
+        Assert.Contains("\"string\"", (await _capture.ReadAsync("t")).First(record => record.Key!.Contains("\"x\"")).Key);
+    }
+
+    [Fact]
+    public async Task Running_capture_keeps_its_own_keys_and_takes_over_those_of_an_added_table()
+    {
+        await CreateAsync(Typed, setup: Table + "CREATE TABLE added LIKE t;");
+        _capture.Select("@.t,@.marker");
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (1, 1)");
+        await _capture.StopAsync();
+        await SendAsync(Key, Row);
+        await SendAsync(Key, Row.Replace("null", "true"), _capture.GetTopic("added"));
+        _capture.Select();
+        await _capture.StartAsync();
+        await _capture.SyncAsync("UPDATE t SET paid = 0; INSERT INTO added VALUES (1, 1)");
+
+        Assert.Single(await _capture.ReadAsync("t"), record => record.Key!.Contains("doc"));
+        Assert.Equal([true, true], (await _capture.ReadAsync("added")).Select(record => record.Key!.Contains("doc")));
+        Assert.Contains("paid is boolean", _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Recreated_capture_keeps_the_keys_and_only_warns_of_its_new_settings()
+    {
+        await CreateAsync($"{Typed} columns.boolean=.*");
+        await SendAsync(Key, Row);
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (1, 1)");
+        await _capture.StopAsync();
+        await _capture.ControlAsync(control => control.DeleteAsync(_capture.Source, execute: true, default));
+        Configure(Typed);
+        await _capture.StartAsync();
+
+        Assert.Equal([true, true, true], (await _capture.ReadAsync("t")).Select(record => record.Key!.Contains("doc")));
+        Assert.Contains("paid is boolean", _capture.Warnings);
+    }
+
+    [Theory]
+    [InlineData("columns.boolean=@.t.paid", "true")]
+    [InlineData("accepted.risks=values-#", "1")]
+    public async Task Boolean_before_many_tombstones_stops_the_first_run_until_it_is_configured_or_accepted(string line, string expected)
+    {
+        await CreateAsync("");
+        await SendAsync("{'id':1}", Row.Replace("null", "true"));
+        await SendAsync("{'id':1}", null, count: 100);
+        await _capture.ResetAsync("now");
+
+        var error = Assert.Single(await _capture.CheckAsync(), finding => finding.IsError).Problem;
+        Assert.Contains($"paid is boolean, but would be int16 (add {_capture.Schema}.t.paid to columns.boolean)", error);
+        Assert.Contains(error, await _capture.FailAsync());
+        Configure(line.Replace("@", _capture.Schema).Replace("#", Topic));
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (1, 1)");
+        Assert.Equal(expected, $"{(await _capture.ReadAsync("t"))[^1].Value!["after"]!["paid"]}");
+    }
+
+    [Fact]
+    public async Task Avro_key_keeps_the_ID_of_its_records_although_the_subject_has_a_later_version()
+    {
+        const string Schema = """{"type":"record","name":"Key","fields":[{"name":"id","type":{"type":"long","connect.doc":"first"}}]}""";
+        await CreateAsync("");
+        var url = _capture.Rig.Broker.StartSchemaRegistry();
+        using var registry = new SchemaRegistryClient(url);
+        Configure($"key.encoding=avro registry.url={url}");
+        await SendAsync("\0\0\0\0\u0001\u0002", Row);
+        Assert.Contains("the schema ID 1, which is not", await _capture.FailAsync());
+
+        await registry.RegisterAsync($"{Topic}-key", new SchemaDefinition(SchemaFormat.Avro, Schema));
+        await registry.RegisterAsync($"{Topic}-key", new SchemaDefinition(SchemaFormat.Avro, Schema.Replace("first", "second")));
+        Assert.DoesNotContain(await _capture.CheckAsync(), finding => finding.IsError || finding.Problem.Contains("partition"));
+        await _capture.Launch().UntilStreaming();
+        _capture.Query("INSERT INTO t VALUES (1, 1)");
+        await RawRecord.UntilAsync(_capture.Rig, _capture.Instance, Topic, 2);
+        await _capture.StopAsync();
+        _capture.Query("UPDATE t SET paid = 0");
+        Assert.All(await RawRecord.UntilAsync(_capture.Rig, _capture.Launch(), Topic, 3), record =>
+            Assert.Equal([0, 0, 0, 0, 1, 2], record.Key)
+        );
+    }
+
+    [Fact]
+    public async Task Tables_of_a_shared_topic_are_compared_with_their_own_records()
+    {
+        await CreateAsync("topics.regex=.* topics.replacement=all", setup: Table + "CREATE TABLE u LIKE t;");
+        foreach (var (table, paid) in new[] { ("t", "true"), ("u", "1") })
+        {
+            await SendAsync("{'id':1}", Row.Replace("null", paid).Replace("{}", $"{{'db':'{_capture.Schema}','table':'{table}'}}"), "all");
+        }
+
+        var findings = await _capture.CheckAsync();
+        Assert.Contains(".t.paid to columns.boolean", Assert.Single(findings, finding => finding.IsError).Problem);
+        Assert.Contains(findings, finding => finding.Problem.Contains($"no recent record of {_capture.Schema}.marker"));
+    }
+
+    [Fact]
+    public async Task Outbox_keys_of_another_encoding_are_an_error_once_the_capture_has_a_predecessor()
+    {
+        await CreateAsync(
+            "outbox.tables=.*box",
+            setup: "CREATE TABLE box (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text);"
+        );
+        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _capture.Rig.Bootstrap });
+        await producer.SendAsync(new ProduceRecord<string, string>("outbox.event.order", "k1", "{\"a\":1}") { Headers = [new("id", [1])] });
+        Assert.Contains(await _capture.CheckAsync(), finding => !finding.IsError && finding.Problem.Contains("keys-outbox.event.order"));
+
+        await _capture.ResetAsync("now");
+        var error = await _capture.FailAsync();
+        Assert.Contains("they have the encoding string, but key.encoding is json", error);
+        Assert.Contains("only existing values are objects", error);
+    }
+
+    [Fact]
+    public async Task Static_fields_end_rows_and_DDL_records()
+    {
+        await CreateAsync("static.fields=site:eu:1");
+        await _capture.StartAsync();
+        await _capture.SyncAsync("ALTER TABLE t ADD n int");
+        Assert.Equal(["eu:1", "eu:1", "eu:1"], (await _capture.ReadAsync()).Select(record => $"{record.Value!["site"]}"));
+    }
+
+    [Fact]
+    public async Task Check_names_the_columns_that_only_Debezium_converts()
+    {
+        await CreateAsync(
+            "",
+            Engine.PostgreSql,
+            "CREATE EXTENSION hstore; CREATE TABLE t (id int PRIMARY KEY, tags hstore, hidden point);"
+        );
+        _capture.Select(excludedColumns: "@.t.hidden");
+        Assert.StartsWith(
+            "public.t.tags ",
+            Assert.Single(await _capture.CheckAsync(), finding => finding.Problem.Contains("Debezium")).Problem
+        );
+    }
+
+    [Theory]
+    [InlineData(true, "grant Read")]
+    [InlineData(false, "no recent record")]
+    public async Task Topic_that_cannot_be_compared_causes_a_warning(bool isDenied, string expected)
+    {
+        await using var rig = await PipelineRig.StartAsync(
+            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            new("allow.everyone.if.no.acl.found", "true")
+        );
+        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = rig.Bootstrap });
+        await producer.SendAsync("shop.db.a", "hello", "{\"\\ud800\":1}");
+        await rig.Admin.Acls.AddAsync([
+            new(AclResource.Topic, "shop.db.a", "User:ANONYMOUS", isDenied ? AclOperation.Write : AclOperation.All),
+        ]);
+        Assert.Contains((await rig.RunCaughtUp(new ScriptedDatabase("a"))).Warnings, warning => warning.Contains(expected));
+    }
+
+    private async Task CreateAsync(string lines, Engine engine = Engine.MariaDb, string setup = Table)
+    {
+        _capture = await LiveCapture.CreateAsync(engine, setup);
+        Configure(lines);
+        await _capture.Rig.CreateTopic(Topic, 5);
+    }
+
+    private void Configure(string lines) =>
+        _capture.Settings = _capture.Settings.WithOutput($"skipped.operations=t {lines}") with { Snapshot = SnapshotMode.Once };
+
+    private async Task SendAsync(string key, string? value, string? topic = null, int count = 1)
+    {
+        await using var producer = new Producer<byte[], string?>(new ProducerOptions { BootstrapServers = _capture.Rig.Bootstrap });
+        var bytes = Encoding.UTF8.GetBytes(key.Replace('\'', '"'));
+        await Task.WhenAll(
+            Enumerable.Range(0, count).Select(_ => producer.SendAsync(topic ?? Topic, bytes, value?.Replace('\'', '"')).AsTask())
+        );
+    }
+}
