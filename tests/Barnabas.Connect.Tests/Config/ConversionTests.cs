@@ -18,6 +18,10 @@ public sealed class ConversionTests : IDisposable
         Router = "transforms=r transforms.r.type=org.apache.kafka.connect.transforms.RegexRouter transforms.r.regex=p.(.*) ",
         Predicate = "transforms.o.predicate=t predicates.t.type=org.apache.kafka.connect.transforms.predicates.TopicNameMatches ",
         Avro = "value.converter=io.confluent.connect.avro.AvroConverter value.converter.schema.registry.url=http://localhost:1 ",
+        Insert =
+            "transforms.i.type=org.apache.kafka.connect.transforms.InsertField$Value "
+            + "transforms.i.static.field=a transforms.i.static.value=b ",
+        Binary = "value.converter=io.debezium.converters.BinaryDataConverter value.converter.delegate.converter.type=JsonConverter ",
         Instance = "canal.instance.master.address=localhost:3306 canal.instance.dbUsername=u canal.mq.topic=t ",
         Canal = Instance + "canal.serverMode=kafka ",
         Server =
@@ -73,6 +77,15 @@ public sealed class ConversionTests : IDisposable
     )]
     [InlineData(Canal + "canal.instance.filter.query.ddl=true", "include.schema.changes=false skipped.operations=t")]
     [InlineData(MySql + "include.schema.changes=false", "include.schema.changes=false bigint.unsigned.handling.mode=long")]
+    [InlineData(MySql + Avro, "schema.name.adjustment.mode=none field.name.adjustment.mode=none")]
+    [InlineData(MySql + Avro + "schema.name.adjustment.mode=avro", "schema.name.adjustment.mode=avro")]
+    [InlineData(
+        MySql + Flat + "transforms.f.type=io.debezium.transforms.UnwrapFromEnvelope",
+        "format=flat flat.delete.tombstone.handling.mode=drop"
+    )]
+    [InlineData(MySql + "database.names=other table.include.list=a.b", "tables=a.b")]
+    [InlineData(MySql + Flat + Insert + "transforms=f,i", "format=flat static.fields=a:b")]
+    [InlineData(MySql + Outbox + Binary, "value.encoding=string include.schema.changes=false")]
     public void Setting_becomes_its_equivalent(string input, string expected)
     {
         var file = Convert(input);
@@ -130,12 +143,26 @@ public sealed class ConversionTests : IDisposable
     [InlineData(Canal + "canal.instance.filter.rows=true", "filter.rows")]
     [InlineData(Canal + "canal.instance.filter.black.field=a.b.card", "black.field")]
     [InlineData(Canal + "canal.mq.flatMessage=false", "flatMessage")]
+    [InlineData(MySql + Flat + Insert + "transforms=i,f", "transforms.f.type")]
+    [InlineData(MySql + Insert + "transforms=i transforms.i.topic.field=t", "topic.field")]
+    [InlineData(MySql + Insert + "transforms=i transforms.i.static.value=hunter2,x", "transforms.i.type")]
+    [InlineData(MySql + Binary, "value.converter")]
+    [InlineData(MySql + Outbox + Binary + Predicate + "table.include.list=a.box,a.b predicates.t.pattern=.*.a.box", "value.converter")]
     public void Setting_that_cannot_be_honored_is_named_and_prevents_a_start(string input, string label)
     {
         var file = Convert(input);
         Assert.Contains(label, Assert.Single(file.Notes, note => note.IsError).Label);
         Assert.DoesNotContain("hunter2", string.Concat(file.Notes));
         Assert.Contains("could not honor", Assert.Throws<ConnectException>(() => Load(file)).Message);
+    }
+
+    [Theory]
+    [InlineData("", true), InlineData("false", true), InlineData("true", false)]
+    public void Null_defaults_of_Avro_are_reported_unless_the_converter_ignores_them(string value, bool isReported)
+    {
+        var file = Convert($"{PostgreSql}{Avro}value.converter.ignore.default.for.nullables={value}");
+        Assert.Equal((false, isReported), (file.HasErrors, file.Format().Contains("a NULL as null")));
+        Assert.DoesNotContain("hstore", file.Format());
     }
 
     [Fact]

@@ -22,6 +22,7 @@ internal static class DebeziumConverter
                 $"{ClassKey} is not supported; a capture replaces Debezium's MySqlConnector, MariaDbConnector or PostgresConnector"
             ),
         };
+        var isVersion1 = input.Find("topic.prefix") is null;
         ConvertName(input, output);
         ConvertSource(kind, input, output);
         new DebeziumFilters(input, output).Convert(kind);
@@ -29,7 +30,7 @@ internal static class DebeziumConverter
         output.Copy("skipped.operations", input.Take("skipped.operations"), "t");
         ConvertValues(kind, input, output);
         new DebeziumTransforms(input, output).Convert();
-        new DebeziumEncodings(input, worker, output).Convert();
+        new DebeziumEncodings(input, worker, output).Convert(kind, isVersion1);
         ConvertProducer(input, worker, output);
         output.Report(input, DebeziumRules.Connector);
         output.Report(worker, DebeziumRules.Worker);
@@ -87,10 +88,10 @@ internal static class DebeziumConverter
         }
 
         output.Copy("include.unknown.datatypes", input.Take("include.unknown.datatypes"), "false");
-        output.Warn(
-            "include.unknown.datatypes",
-            "consumers receive PostgreSQL's text for point, hstore, PostGIS and vector columns, and for any unknown type that is included"
-        );
+        if (!output.Values["include.unknown.datatypes"].Equals("false", StringComparison.OrdinalIgnoreCase))
+        {
+            output.Warn("include.unknown.datatypes", "consumers receive PostgreSQL's text for a column of an unknown type");
+        }
     }
 
     private static void ConvertSnapshot(ForeignSettings input, ConvertedFile output)

@@ -1,3 +1,5 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Config.Output;
 using static Barnabas.Connect.Capture.Conversion.SettingRule;
 
 namespace Barnabas.Connect.Capture.Conversion.Debezium;
@@ -8,6 +10,16 @@ internal sealed class DebeziumEncodings(ForeignSettings connector, ForeignSettin
     public const string Json = "org.apache.kafka.connect.json.JsonConverter",
         Avro = "io.confluent.connect.avro.AvroConverter",
         String = "org.apache.kafka.connect.storage.StringConverter";
+
+    private const string AvroNulls = "ignore.default.for.nullables";
+
+    private static readonly string[] Binary =
+    [
+        "io.debezium.converters.BinaryDataConverter",
+        "io.debezium.converters.ByteBufferConverter",
+        "io.debezium.converters.ByteArrayConverter",
+        "org.apache.kafka.connect.converters.ByteArrayConverter",
+    ];
 
     private static readonly SettingRule[] Rules =
     [
@@ -47,16 +59,28 @@ internal sealed class DebeziumEncodings(ForeignSettings connector, ForeignSettin
             "false"
         ),
         DebeziumRules.NullDefaults,
+        Warning(AvroNulls, DebeziumRules.NullDefaults.Effect!, "true"),
         Unneeded("plugin.version schemas.enable schemas.cache.* schema.registry.url basic.auth.user.info"),
     ];
 
-    public void Convert()
+    private bool _scrubsNames;
+
+    public void Convert(SourceKind kind, bool isVersion1)
     {
-        Convert("key");
-        Convert("value");
+        Convert("key", kind);
+        Convert("value", kind);
+
+        // With Avro, a capture adjusts names by default, as only Debezium 1 does.
+        if (output.Values.ContainsKey("registry.url") && !isVersion1 && !_scrubsNames)
+        {
+            foreach (var key in (string[])["schema.name.adjustment.mode", "field.name.adjustment.mode"])
+            {
+                output.Set(key, output.Values.GetValueOrDefault(key) is { Length: > 0 } mode ? mode : "none");
+            }
+        }
     }
 
-    private void Convert(string part)
+    private void Convert(string part, SourceKind kind)
     {
         // Kafka Connect reads a converter's options only from the file that names its class.
         var key = $"{part}.converter";
@@ -76,6 +100,7 @@ internal sealed class DebeziumEncodings(ForeignSettings connector, ForeignSettin
             },
             Avro => "avro",
             String or "StringConverter" or "String" => "string",
+            var name when Binary.Contains(name) && output.Values.ContainsKey("outbox.tables") => "string",
             _ => null,
         };
         output.Set($"{part}.encoding", encoding);
@@ -91,24 +116,52 @@ internal sealed class DebeziumEncodings(ForeignSettings connector, ForeignSettin
                 $"the converter or its schemas.enable is not supported, so {effect}; set {part}.encoding"
             );
         }
+        else if (Binary.Contains(type.Value))
+        {
+            ConvertDelegate(type, options, kind);
+        }
         else if (encoding == "avro")
         {
+            _scrubsNames |= options.Find("scrub.invalid.names")?.Is("true") == true;
             ConvertRegistry(type, options);
-            if (part == "key")
-            {
-                output.Warn(
-                    type.Label,
-                    "an Avro key contains its schema's ID, so keys move to other partitions if the subject gets a new version"
-                );
-            }
         }
 
-        if (part == "value" && encoding is "json" or "json-with-schema" && options.Find(DebeziumRules.NullDefaults.Keys) is null)
+        var nulls = encoding == "avro" ? AvroNulls : DebeziumRules.NullDefaults.Keys;
+        if (part == "value" && encoding is not (null or "string") && options.Find(nulls) is null)
         {
-            output.Warn($"{key}.{DebeziumRules.NullDefaults.Keys}", DebeziumRules.NullDefaults.Effect!);
+            output.Warn($"{key}.{nulls}", DebeziumRules.NullDefaults.Effect!);
         }
 
         output.Report(options, Rules);
+    }
+
+    /// <summary>A binary converter passes everything except bytes to a second converter, whereas a capture has one encoding.</summary>
+    private void ConvertDelegate(ForeignSetting type, ForeignSettings options, SourceKind kind)
+    {
+        var settings = options.TakeAll("delegate.converter.type*");
+        output.Omit(settings);
+        var outboxes = output.Values["outbox.tables"];
+        var hasRows = outboxes != DebeziumTransforms.AllTables && outboxes != output.Values.GetValueOrDefault("tables");
+        var hasObjects =
+            output.Values.GetValueOrDefault("outbox.table.expand.json.payload", "").Equals("true", StringComparison.OrdinalIgnoreCase)
+            || output.Values.GetValueOrDefault(OutboxSettings.PlacementKey, "").Contains(":envelope", StringComparison.OrdinalIgnoreCase);
+        if (hasRows || hasObjects)
+        {
+            output.Reject(
+                type.Label,
+                "consumers would receive other tables, envelopes and expanded payloads as text; capture only binary payloads"
+            );
+        }
+        else if (settings.Count > 0)
+        {
+            output.Warn(type.Label, "a capture has no delegate converter, so consumers receive a column that is not binary as plain text");
+        }
+
+        if (kind != SourceKind.PostgreSql && output.Values.GetValueOrDefault("include.schema.changes") != "false")
+        {
+            output.Set("include.schema.changes", "false");
+            output.Warn(type.Label, "consumers receive no DDL records, which have no binary form");
+        }
     }
 
     private void ConvertRegistry(ForeignSetting type, ForeignSettings options)

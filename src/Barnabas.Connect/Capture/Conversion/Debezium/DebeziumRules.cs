@@ -99,6 +99,7 @@ internal static class DebeziumRules
             "UTC"
         ),
         Warning("message.prefix.*", "consumers receive no logical decoding messages"),
+        Warning("database.names", "only the connector for SQL Server reads this setting, so it does not limit the tables"),
         Warning("table.ignore.builtin", "consumers receive no changes of system tables", "true"),
         Warning("publish.via.partition.root", "the rows of partitions go to the topic of their table", "true"),
         Warning("signal.*", "signals start no snapshot; use 'barnabas capture snapshot'"),

@@ -9,7 +9,11 @@ namespace Barnabas.Connect.Capture.Conversion.Debezium;
 /// <summary>Converts the chain of single message transformations. It needs the converted tables. Owned by one conversion.</summary>
 internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile output)
 {
+    public const string AllTables = @".*\..*";
+
     private const string Flat = "io.debezium.transforms.ExtractNewRecordState",
+        Unwrap = "io.debezium.transforms.UnwrapFromEnvelope",
+        Insert = "org.apache.kafka.connect.transforms.InsertField$Value",
         Outbox = "io.debezium.transforms.outbox.EventRouter",
         Router = "org.apache.kafka.connect.transforms.RegexRouter",
         Deletes = "delete.tombstone.handling.mode";
@@ -17,6 +21,7 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
     private static readonly SettingRule[] Rules =
     [
         Error("predicate", "the predicate has no equivalent, so the transformation would apply to the records of every table"),
+        Error("topic.field partition.field offset.field timestamp.field", "records would lack the field; only static.field is converted"),
         Error("route.by.field", "rows would go to the topics of their tables"),
         Error("drop.fields.header.name", "consumers would receive the dropped fields; list them in columns.exclude"),
         Error("tracing.with.context.field.only", "consumers would receive every event without a tracing header", "false"),
@@ -39,7 +44,20 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
         {
             var options = input.TakeSection($"transforms.{alias}.");
             var type = options.Take("type");
-            if (type?.Value is not (Flat or Outbox or Router))
+            if (type?.Value == Insert && !seen.Contains(Outbox))
+            {
+                seen.Add(Insert);
+                ConvertInsertion(type, options);
+            }
+            else if (type?.Value is Flat or Unwrap && seen.Contains(Insert))
+            {
+                Reject(
+                    type.Label,
+                    options,
+                    "consumers would receive the inserted fields, which it removes; remove the earlier InsertField"
+                );
+            }
+            else if (type?.Value is not (Flat or Unwrap or Outbox or Router))
             {
                 Reject(
                     type?.Label ?? "transforms",
@@ -47,7 +65,7 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
                     $"the transformation is not supported, so {Describe(type?.Value.Split('.')[^1].Split('$')[0])}"
                 );
             }
-            else if (!seen.Add(type.Value) || (type.Value == Outbox && seen.Count > 1))
+            else if (!seen.Add(type.Value == Unwrap ? Flat : type.Value) || (type.Value == Outbox && seen.Count > 1))
             {
                 Reject(
                     type.Label,
@@ -71,6 +89,7 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
             "ByLogicalTableRouter" or "ContentBasedRouter" or "TimestampRouter" =>
                 "records would go to the topics of their tables; see topics.regex",
             "ValueToKey" or "PartitionRouting" => "records would move to other partitions; see message.key.columns",
+            "InsertField" => "keys and outbox events would lack the field",
             "ExtractField" => "consumers would receive the whole key or value, and keys could move to other partitions",
             _ => "consumers would receive untransformed records, including any data that it hides",
         };
@@ -82,18 +101,18 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
     {
         var prefix = type.Value switch
         {
-            Flat => "flat.",
+            Flat or Unwrap => "flat.",
             Outbox => "outbox.",
             _ => "topics.",
         };
-        if (type.Value == Flat)
+        if (type.Value is Flat or Unwrap)
         {
             output.Set("format", "flat");
             output.Set(prefix + Deletes, options.Find(Deletes) is null ? ConvertOlderDeletes(type, options) : null);
         }
         else if (type.Value == Outbox)
         {
-            output.Set("outbox.tables", TakeOutboxTables(options) ?? @".*\..*");
+            output.Set("outbox.tables", TakeOutboxTables(options) ?? AllTables);
         }
         else if (options.Find("regex") is null || options.Find("replacement") is null)
         {
@@ -121,9 +140,33 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
         output.Report(options, Rules);
     }
 
+    private void ConvertInsertion(ForeignSetting type, ForeignSettings options)
+    {
+        var (name, text) = (options.Take("static.field"), options.Take("static.value"));
+        if (name is not null && text is not null && !name.Value.AsSpan().ContainsAny(",;:!") && !text.Value.AsSpan().ContainsAny(",;"))
+        {
+            var earlier = output.Values.TryGetValue("static.fields", out var list) ? list + ',' : "";
+            output.Set("static.fields", $"{earlier}{name.Value.TrimEnd('?')}:{output.Translate(text)}");
+        }
+        else if ((name ?? text) is not null)
+        {
+            output.Reject(
+                type.Label,
+                "records would lack the field; static.fields needs an optional field, and a value without ',' and ';'"
+            );
+        }
+
+        output.Report(options, Rules);
+    }
+
     private string ConvertOlderDeletes(ForeignSetting type, ForeignSettings options)
     {
         var (mode, drops) = (options.Take("delete.handling.mode"), options.Take("drop.tombstones"));
+        if ((mode ?? drops) is null && type.Value == Unwrap)
+        {
+            return "drop";
+        }
+
         if ((mode ?? drops) is not { } given)
         {
             output.Warn(
@@ -146,7 +189,7 @@ internal sealed class DebeziumTransforms(ForeignSettings input, ConvertedFile ou
         {
             output.Reject(given.Label, $"the handling of deletes is unknown, so consumers would receive none; correct flat.{Deletes}");
         }
-        else if (converted != "tombstone")
+        else if (converted != "tombstone" && type.Value == Flat)
         {
             output.Warn(
                 given.Label,
