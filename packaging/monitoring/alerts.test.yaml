@@ -508,3 +508,58 @@ tests:
             exp_annotations:
               summary: The mirror east is over a minute behind.
               description: Run barnabas mirror status.
+  - interval: 1m
+    input_series:
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{namespace="a",cluster="bad",topic="events"}
+        values: 0+1x90
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{namespace="a",cluster="bad"}
+        values: 0+1x90
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{namespace="a",cluster="good",topic="events"}
+        values: 0 1+0x90
+    alert_rule_test:
+      - { alertname: BarnabasTierUploadsFailing, eval_time: 15m, exp_alerts: [] }
+      - alertname: BarnabasTierUploadsFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, topic: events }
+            exp_annotations:
+              summary: Uploads of the topic events keep failing.
+              description: Run barnabas tier status.
+  - interval: 1m
+    input_series:
+      - series: kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="a",cluster="bad",topic="events"}
+        values: 2000+0x90
+      - series: kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="a",cluster="bad"}
+        values: 2000+0x90
+      - series: kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="a",cluster="good",topic="events"}
+        values: 1000+0x90
+      - series: kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="a",cluster="bad",topic="events"}
+        values: 0+100x90
+      - series: kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="a",cluster="good",topic="events"}
+        values: 0+100x90
+    alert_rule_test:
+      - { alertname: BarnabasTierUploadBacklog, eval_time: 30m, exp_alerts: [] }
+      - alertname: BarnabasTierUploadBacklog
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, topic: events }
+            exp_annotations:
+              summary: The topic events needs over 15 minutes to upload its backlog.
+              description: Run barnabas tier status.
+  - interval: 1m
+    input_series:
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{namespace="a",cluster="bad",topic="events"}
+        values: 0+1x90
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{namespace="a",cluster="bad"}
+        values: 0+1x90
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{namespace="a",cluster="good",topic="events"}
+        values: 0 1+0x90
+    alert_rule_test:
+      - { alertname: BarnabasTierReadsFailing, eval_time: 10m, exp_alerts: [] }
+      - alertname: BarnabasTierReadsFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a, cluster: bad, topic: events }
+            exp_annotations:
+              summary: Remote reads of the topic events keep failing.
+              description: Run barnabas tier status.

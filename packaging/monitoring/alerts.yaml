@@ -221,3 +221,26 @@ groups:
         annotations:
           summary: "The mirror {{ $labels.mirror }} is over a minute behind."
           description: Run barnabas mirror status.
+      - alert: BarnabasTierUploadsFailing
+        expr: sum by (namespace, cluster, topic) (increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{topic!=""}[10m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Uploads of the topic {{ $labels.topic }} keep failing."
+          description: Run barnabas tier status.
+      - alert: BarnabasTierUploadBacklog
+        expr: >-
+          sum by (namespace, cluster, topic) (kafka_server_brokertopicmetrics_remotecopylagbytes{topic!=""})
+          > sum by (namespace, cluster, topic) (increase(kafka_server_brokertopicmetrics_remotecopybytes_total[15m]))
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The topic {{ $labels.topic }} needs over 15 minutes to upload its backlog."
+          description: Run barnabas tier status.
+      - alert: BarnabasTierReadsFailing
+        expr: sum by (namespace, cluster, topic) (increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic!=""}[5m])) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Remote reads of the topic {{ $labels.topic }} keep failing."
+          description: Run barnabas tier status.

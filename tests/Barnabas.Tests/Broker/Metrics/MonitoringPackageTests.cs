@@ -119,6 +119,8 @@ public sealed class MonitoringPackageTests : IAsyncDisposable
                         $"barnabas.ssl.keystore.key.location={_secret.Key}",
                         "offsets.topic.num.partitions=1",
                         "default.replication.factor=3",
+                        "remote.log.storage.system.enable=true",
+                        $"rsm.config.storage.root={Directory.CreateDirectory(_folder.At("tier")).FullName}",
                         "barnabas.http.listen=0"
                     )
             )
