@@ -8,6 +8,9 @@ namespace Barnabas.Broker.Network;
 /// </summary>
 internal sealed class HandshakeFailureLog(NetworkLog log)
 {
+    /// <summary>A cause that is only counted, because a healthy client that exits abandons the connections that it is opening.</summary>
+    public const string Disconnected = "the peer disconnected during the handshake";
+
     private const long QuietUs = 60_000_000;
     private const int MaxAddresses = 1000;
 
@@ -33,7 +36,10 @@ internal sealed class HandshakeFailureLog(NetworkLog log)
         }
 
         Interlocked.Increment(ref _failed);
-        Warn(address, $"{source}: TLS handshake with {address} failed: {cause}", nowUs);
+        if (cause != Disconnected)
+        {
+            Warn(address, $"{source}: TLS handshake with {address} failed: {cause}", nowUs);
+        }
     }
 
     /// <summary>Logs a warning, unless one was logged for this address within the last minute.</summary>

@@ -178,7 +178,7 @@ internal sealed class TlsHandshakes
         public void OnFailed(TlsSocket socket, string? cause)
         {
             _hasFailed = true;
-            Report(cause ?? (socket.HasReceived ? "the peer disconnected during the handshake" : null));
+            Report(cause ?? (socket.HasReceived ? HandshakeFailureLog.Disconnected : null));
         }
 
         public void OnClosed(TlsSocket socket)

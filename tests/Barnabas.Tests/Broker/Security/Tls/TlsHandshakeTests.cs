@@ -282,6 +282,21 @@ public sealed class TlsHandshakeTests
         await TestServer.Until(() => server.Warnings.Count == 2);
     }
 
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Client_that_exits_during_its_handshake_is_counted_without_a_warning(TransportKind kind)
+    {
+        using var files = new TlsFiles(new TestCertificateAuthority());
+        await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), tls: files.Listener);
+        using (var client = server.Connect())
+        {
+            client.Send(TlsClient.CreateClientHello());
+        }
+
+        await TestServer.Until(() => (server.Server.FailedHandshakeCounts.Failed, server.Server.PendingHandshakeCount) == (1, 0));
+        Assert.Empty(server.Warnings);
+    }
+
     [Fact]
     public async Task TLS_client_on_a_plaintext_listener_is_closed_and_logged()
     {
