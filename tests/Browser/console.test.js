@@ -71,6 +71,12 @@ test('every screen is accessible, and fits 400 pixels', async () => {
   await page.setViewportSize({ width: 1280, height: 800 });
 });
 
+test('the list of records does not clip a value at 1,280 pixels', async () => {
+  await screens.records(page, url);
+  const clipped = await page.locator('.records summary').evaluateAll((all) => all.map((each) => each.scrollWidth > each.clientWidth));
+  assert.deepEqual([...new Set(clipped)], [false]);
+});
+
 test('a new topic gets a record, whose markup stays text and whose number stays exact', async () => {
   await page.goto(`${url}/topics`);
   await click('Create topic');

@@ -87,7 +87,14 @@ internal sealed class NodeConsole(BrokerConfig config, BoundService bound, Uri? 
             ],
             GetCertificate = bound.FindCertificate(node),
             Url = url,
-            HostNames = [.. clients.Prepend(settings.Listener).Select(listener => listener.Advertised.Host)],
+            HostNames =
+            [
+                .. config.Listeners.Prepend(settings.Listener).Select(listener => listener.Advertised.Host),
+                .. (config.HasController ? QuorumServers.GetVoters(config) : [])
+                    .Where(voter => voter.Id == config.NodeId)
+                    .Select(voter => voter.At.Host),
+                HostResolver.System.ShortName,
+            ],
             SessionKey = sessionKey,
             IsReadOnly = config.Boolean("barnabas.console.read.only"),
         };

@@ -65,10 +65,14 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         );
     }
 
+    // The operator has chosen the names in the certificate, so they cannot belong to a site that rebinds its DNS name.
+    private bool IsCertified(string host) =>
+        Uri.CheckHostName(host) == UriHostNameType.Dns && options.GetCertificate?.Invoke().TargetCertificate.MatchesHostname(host) == true;
+
     private Task GuardAsync(HttpContext http)
     {
         var request = http.Request;
-        if (!BrowserGuard.IsKnownHost(request, options.HostNames.Append(options.Url?.IdnHost)))
+        if (!BrowserGuard.IsKnownHost(request, options.HostNames.Append(options.Url?.IdnHost)) && !IsCertified(request.Host.Host))
         {
             return SendTextAsync(
                 http,

@@ -28,7 +28,7 @@ internal static class OverviewPage
         var cluster = visit.RequireBrokersAsync();
         var topics = visit.RequireTopicsAsync();
         await Task.WhenAll(health, history, summary, dirs, cluster, topics);
-        var visible = topics.Result.Where(topic => !topic.IsInternal).ToList();
+        var visible = topics.Result.Where(TopicListPage.IsApplicationTopic).ToList();
         return new Page(
             "Overview",
             [

@@ -1,5 +1,6 @@
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Statistics;
+using Barnabas.Protocol;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 
@@ -8,6 +9,10 @@ namespace Barnabas.WebConsole.Pages;
 /// <summary>The list of topics. It sends a fixed number of requests, however many topics and groups exist. Stateless.</summary>
 internal static class TopicListPage
 {
+    /// <summary>Whether a topic holds neither the state of the brokers nor that of the registry.</summary>
+    public static bool IsApplicationTopic(TopicInfo topic) =>
+        topic is { IsInternal: false, Name: not (StateTopics.Schemas or StateTopics.RemoteLogMetadata) };
+
     public static async Task<Page> CreateAsync(Visit visit)
     {
         var topicsTask = visit.RequireTopicsAsync();
@@ -22,7 +27,9 @@ internal static class TopicListPage
         var tiers = tiersTask.Result;
         var sizes = new PartitionSizes(dirsTask.Result);
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
-        var topics = (await visit.MarkAddingAsync(topicsTask.Result)).Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
+        var topics = (await visit.MarkAddingAsync(topicsTask.Result))
+            .Where(topic => IsApplicationTopic(topic) || visit.Has("internal"))
+            .ToList();
         var listing = new Listing<TopicInfo>(
             visit,
             "topics",

@@ -17,7 +17,7 @@ internal static class BrowserPage
             "Search",
             [
                 Field.Hidden("topic", topic.Name),
-                new("filter", "Filter") { Value = visit.Get("filter"), Placeholder = "Text, or key == \"42\" && value.amount > 10" },
+                new("filter", "Filter") { Value = visit.Get("filter"), Placeholder = "Text, or e.g. key == \"42\" && value.amount > 10" },
                 Field.Choice("from", "Start", RecordQuery.Starts) with
                 {
                     Value = visit.Get("from"),
@@ -26,13 +26,13 @@ internal static class BrowserPage
                 {
                     Value = visit.Get("at"),
                     IsShort = true,
-                    Placeholder = "1200, -1h",
+                    Placeholder = "e.g. 120 or -1h",
                 },
                 new("until", "Stop at time")
                 {
                     Value = visit.Get("until"),
                     IsShort = true,
-                    Placeholder = "-1h",
+                    Placeholder = "e.g. -1h",
                 },
                 new("partition", "Partition")
                 {
