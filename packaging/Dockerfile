@@ -12,5 +12,5 @@ USER 1000:1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9093
-HEALTHCHECK --interval=5s --start-period=600s CMD ["/opt/barnabas/barnabas", "health", "--brokers", "127.0.0.1:9092"]
+HEALTHCHECK --interval=5s --start-period=600s CMD ["/opt/barnabas/barnabas", "health", "--container", "--brokers", "127.0.0.1:9092"]
 CMD ["/etc/kafka/docker/run"]

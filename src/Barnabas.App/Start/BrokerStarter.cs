@@ -49,6 +49,8 @@ internal static class BrokerStarter
         var options = bound?.CreateOptions(node, log);
         options = registry is null ? options : options?.WithNodeRegistry(node, registryPort!.Settings, registry.Address);
         var console = bound is null ? null : ConsoleServer.Start(bound.Socket, options!);
+        var readiness = ReadinessSocket.Open(node.FindNotReadyReason, log);
+        OverriddenKeys.Warn(node.Core.Metadata.Live.Broker, log);
         return new StartedBroker(node.ClientAddresses, StopAsync, node.Failed)
         {
             LeaveAsync = node.LeaveAsync,
@@ -60,6 +62,7 @@ internal static class BrokerStarter
 
         async Task StopAsync()
         {
+            readiness?.Dispose();
             await (console?.DisposeAsync() ?? default).ConfigureAwait(false);
             await (registry?.DisposeAsync() ?? default).ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Barnabas.App.Commands.Security;
 using Barnabas.App.LocalCluster;
+using Barnabas.App.Start.FirstStart;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
@@ -48,7 +49,16 @@ internal static class StartCommand
             );
         try
         {
-            var config = ConfigLoader.Load(arguments.ToInputs(ReadEnvironment()), warning => log.Warn(ConfigurationSource, warning));
+            void Warn(string warning) => log.Warn(ConfigurationSource, warning);
+            var inputs = arguments.ToInputs(ReadEnvironment());
+            var config = ConfigLoader.Load(inputs, Warn);
+
+            // Each node of a local cluster checks its own configuration.
+            if (arguments.Nodes == 1)
+            {
+                FirstStartGuard.Check(inputs, config, Warn);
+            }
+
             var isNew = arguments.User is not null && IsUnformatted(config);
             if (isNew)
             {

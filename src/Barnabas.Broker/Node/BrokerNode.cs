@@ -181,6 +181,9 @@ public sealed class BrokerNode : IAsyncDisposable
         await DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Returns why the started node is not ready, or null if it is. Any thread may call it.</summary>
+    internal string? FindNotReadyReason() => GetNotReadyReason(_core!);
+
     /// <summary>Returns the current certificates of a listener, or null if it does not use TLS.</summary>
     internal Security.Tls.ListenerTls? FindTls(ListenerConfig listener) => _core!.Tls?.Find(listener);
 

@@ -31,6 +31,9 @@ internal sealed class ClusterDiagnosis(Admin admin)
     /// <summary>How long the check of the quorum waits for an active controller. The default is enough for several elections.</summary>
     public TimeSpan ElectionTimeout { get; init; } = QuorumDiagnosis.DefaultTimeout;
 
+    /// <summary>Further checks, whose rules are outside of this library.</summary>
+    public IReadOnlyList<(string About, Func<Task<List<Finding>>> Run)> OtherChecks { get; init; } = [];
+
     /// <summary>Runs every check, and returns the findings as they appear.</summary>
     /// <exception cref="BarnabasException">No broker responds.</exception>
     public async IAsyncEnumerable<Finding> RunAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -74,6 +77,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             ("versions", () => CheckVersionsAsync(cluster, cancellationToken)),
             (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each).RunAsync(cancellationToken))),
             (ThrottleDiagnosis.About, WithSnapshot(each => ThrottleDiagnosis.RunAsync(admin, each, cancellationToken))),
+            (ConfigDiagnosis.About, () => ConfigDiagnosis.RunAsync(admin, cluster, cancellationToken)),
             ("mirrors", () => MirrorDiagnosis.RunAsync(admin, cancellationToken)),
             ("mirrors", () => CopyMirrorDiagnosis.RunAsync(admin, cancellationToken)),
         ];
@@ -83,7 +87,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             (ValidationDiagnosis.About, WithSnapshot(each => ValidationDiagnosis.RunAsync(admin, each, cancellationToken))),
             ("groups", () => CheckGroupsAsync(cancellationToken)),
         ];
-        foreach (var (about, check) in checks.Concat(ChecksWorkloads ? workloadChecks : []))
+        foreach (var (about, check) in checks.Concat(ChecksWorkloads ? workloadChecks : []).Concat(OtherChecks))
         {
             foreach (var finding in await RunCheckAsync(about, check).ConfigureAwait(false))
             {
@@ -181,6 +185,12 @@ internal sealed class ClusterDiagnosis(Admin admin)
                         $"log directory {dir.Path} of broker {dir.Broker} has {usable >> 20} MiB free: add disk space, delete topics, "
                             + $"or lower their retention.ms"
                     )
+                );
+            }
+            else if (SampleDirectories.Contains(dir.Path))
+            {
+                findings.Add(
+                    new("disks", $"log directory {dir.Path} of broker {dir.Broker} {SampleDirectories.Warning}", IsProblem: false)
                 );
             }
         }

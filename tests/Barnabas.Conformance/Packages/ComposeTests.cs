@@ -22,6 +22,7 @@ public sealed class ComposeTests
         nodes.ForEach(Image.WaitUntilHealthy);
 
         network.RunOnHost("echo one | barnabas produce orders");
+        Assert.Contains("Topics", network.RunOnHost($"{Get} -H 'Host: kafka1:9070' localhost:9070/topics"));
         network.RunOnHost($$"""{{Get}} --json '{"schema":"\"string\""}' localhost:8081/subjects/notes-value/versions""");
         Assert.Contains(
             "ReplicationFactor: 3",

@@ -18,9 +18,20 @@ internal abstract class Container : IDisposable
     /// Starts the image in the long run, which builds it, and an emulation otherwise. Each environment variable has the form NAME=VALUE.
     /// </summary>
     public static Container Start(string[] environment, params string[] command) =>
+        StartWithVolume(new RunOptions().Volume, environment, command);
+
+    /// <summary>Like <see cref="Start"/>, with a new named volume at a directory of the image.</summary>
+    public static Container StartWithVolume(string volume, string[] environment, params string[] command) =>
         Needs.GetSkipReason([Need.LongRun, Need.PackageTools]) is null
-            ? Image.Run(new() { Environment = environment, Command = command })
-            : new EmulatedContainer(environment, command);
+            ? Image.Run(
+                new()
+                {
+                    Environment = environment,
+                    Command = command,
+                    Volume = volume,
+                }
+            )
+            : new EmulatedContainer(volume, environment, command);
 
     /// <summary>Returns the host path of a file in the container.</summary>
     public abstract string At(string path);

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
@@ -208,6 +209,61 @@ public sealed class ContainerTests
         File.Move(container.At("written"), container.At(path));
         container.WaitFor(ready);
         AssertRoundTrip(container, "localhost:9092");
+    }
+
+    [BrokerFact(Need.Linux, Need.Root, Need.NativeProgram)]
+    public void Testcontainers_for_Rust_can_write_its_script()
+    {
+        const string Script = "/opt/kafka/testcontainers_start.sh";
+        using var container = Container.Start([], "sh", "-ec", $"echo {EntryPoint} >{Script}; chmod 755 {Script}; {Script}");
+        container.WaitFor(RunningMessage);
+    }
+
+    [BrokerTheory(Need.Linux, Need.Root, Need.NativeProgram)]
+    [InlineData("/bitnami", null, "bitnami/kafka/data")]
+    [InlineData("/bitnami/kafka/data", null, "bitnami/kafka/data")]
+    [InlineData("/bitnami/kafka", "/var/lib/kafka/data", "var/lib/kafka/data")]
+    [InlineData("/kafka", "/kafka/kafka-logs-old", "kafka/kafka-logs-old")]
+    public void Volume_of_another_image_is_used_unless_the_node_has_data(string volume, string? existing, string expected)
+    {
+        var prepare = existing is null
+            ? ":"
+            : $"""
+                (echo log.dirs={existing}; echo listeners=PLAINTEXT://:9092,CONTROLLER://:9094) >/tmp/old
+                barnabas kafka-storage.sh format --standalone -t MkU3OEVBNTcwNTJENDM2Qk -c /tmp/old
+                """;
+        using var container = Container.StartWithVolume(volume, [], "sh", "-ec", $"{prepare}; exec {EntryPoint}");
+        container.WaitFor(RunningMessage);
+        Assert.Equal(
+            $"/{expected}/meta.properties\n",
+            container.RunScript("grep -rl --include=meta.properties . /bitnami /kafka /var/lib/kafka")
+        );
+    }
+
+    [BrokerFact(Need.Linux, Need.Root, Need.NativeProgram)]
+    public void Configuration_file_for_Bitnami_is_not_ignored()
+    {
+        const string Script =
+            $"mkdir /bitnami/kafka/config; touch /bitnami/kafka/config/server.properties; {EntryPoint} 2>&1; echo exit $?; sleep inf";
+        using var container = Container.Start([], "sh", "-c", Script);
+        container.WaitUntil(() => container.Output.Contains("exit 1") || container.Output.Contains(RunningMessage));
+        Assert.Contains("mount it at /mnt/shared/config/server.properties\nexit 1", container.Output);
+    }
+
+    [BrokerTheory(Need.Linux, Need.Root, Need.NativeProgram)]
+    [InlineData("KAFKA_LISTENERS=PLAINTEXT://:29092")]
+    [InlineData("KAFKA_LISTENERS=CONTROLLER://:29093 KAFKA_PROCESS_ROLES=controller")]
+    public void Health_check_follows_the_node_on_any_listener(string variables)
+    {
+        var line = File.ReadLines(Checkout.At("packaging/Dockerfile"))
+            .Single(each => each.StartsWith("HEALTHCHECK", StringComparison.Ordinal));
+        string[] check = [.. JsonNode.Parse(line[line.IndexOf('[')..])!.AsArray().GetValues<string>()];
+        using var container = Container.Start([], "sh", "-c", $"{variables} {EntryPoint} & echo $! >/tmp/pid; wait; echo ended; sleep inf");
+        container.WaitFor("Kafka Server started");
+        container.Run(default, check).Succeeded();
+        container.RunScript("kill $(cat /tmp/pid)");
+        container.WaitFor("ended\n");
+        Assert.Equal(1, container.Run(default, check).ExitCode);
     }
 
     private static void AssertRoundTrip(Container container, string address)

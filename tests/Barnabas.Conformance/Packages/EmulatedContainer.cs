@@ -12,7 +12,8 @@ internal sealed class EmulatedContainer : Container
     /// <summary>Prepares the namespaces, and runs the command as PID 1.</summary>
     private const string Script = """
         set -e
-        root=$1; shift
+        root=$1 volume=$2; shift 2
+        mount -o bind "$root$volume" "$root$volume"
         mount -o bind,ro /usr "$root/usr"
         mount -o bind,ro /dev "$root/dev"
         mount -t proc proc "$root/proc"
@@ -25,7 +26,7 @@ internal sealed class EmulatedContainer : Container
     private readonly ChildProcess _process;
 
     /// <summary>Starts a container. Each environment variable has the form NAME=VALUE.</summary>
-    public EmulatedContainer(string[] environment, params string[] command)
+    public EmulatedContainer(string volume, string[] environment, params string[] command)
     {
         string[] folders = ["etc", "opt", "usr", "dev", "proc", "tmp"];
         Array.ForEach(folders, name => Directory.CreateDirectory(At(name)));
@@ -37,7 +38,21 @@ internal sealed class EmulatedContainer : Container
         Command.Run(At("opt/barnabas/container/layout"), [At("")]).Succeeded();
 
         string[] chrootCommand = ["chroot", "--userspec=1000:1000", At(""), "sh", "-c", "cd /var/lib/kafka; exec \"$0\" \"$@\""];
-        string[] unshareArguments = ["--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "sh", "-c", Script, "sh", At("")];
+        string[] unshareArguments =
+        [
+            "--mount",
+            "--net",
+            "--uts",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "sh",
+            "-c",
+            Script,
+            "sh",
+            At(""),
+            volume,
+        ];
         _process = ChildProcess.Start("unshare", [.. unshareArguments, .. environment, .. chrootCommand, .. command]);
     }
 
@@ -48,7 +63,11 @@ internal sealed class EmulatedContainer : Container
     public override string At(string path) => _folder.At($"root/{path}");
 
     public override CommandResult Run(ReadOnlyMemory<byte> input, params string[] command) =>
-        Command.Run("nsenter", ["--target", InitProcessId, "--mount", "--net", "--uts", "--root", "--wd", "--", .. command], input);
+        Command.Run(
+            "nsenter",
+            ["--target", InitProcessId, "--mount", "--net", "--uts", "--pid", "--root", "--wd", "--", .. command],
+            input
+        );
 
     public override CommandResult RunClient(ReadOnlyMemory<byte> input, params string[] command) => Run(input, command);
 

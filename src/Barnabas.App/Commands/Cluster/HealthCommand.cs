@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
+using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Connections;
@@ -15,6 +16,7 @@ namespace Barnabas.App.Commands.Cluster;
 /// </summary>
 internal static class HealthCommand
 {
+    private const string ContainerOption = "--container";
     private const short MetadataVersion = 4,
         DescribeClusterVersion = 1;
     private const sbyte ControllerEndpointType = 2;
@@ -30,6 +32,12 @@ internal static class HealthCommand
     {
         var command = new Command("health", "Check whether a node is ready. Exits with 0 if it is, and with 1 otherwise");
         NodeProbe.AddOptions(command);
+        command.Add(
+            new Option<bool>(ContainerOption)
+            {
+                Description = "Check the node that the image's entry point has started in this container. Without one, check --brokers",
+            }
+        );
         command.SetAction(Run);
         return command;
     }
@@ -38,6 +46,11 @@ internal static class HealthCommand
     {
         try
         {
+            if (parsed.GetValue<bool>(ContainerOption) && ReadinessSocket.Read(Timeout) is { } state)
+            {
+                return state == ReadinessSocket.Ready ? 0 : ErrorOutput.Report(state);
+            }
+
             // As for a client, one ready bootstrap server is enough.
             var probe = new NodeProbe(parsed);
             var problems = probe.Servers.Select(node => FindProblem(probe, node)).TakeWhile(problem => problem is not null).ToList();

@@ -22,6 +22,10 @@ internal sealed class ApplyCommand
     {
         Description = "Allow changes that may lock out this principal, a super user or a node",
     };
+    private readonly Option<bool> _allowDrift = new("--allow-drift")
+    {
+        Description = "Only warn if a topic has more partitions or another replication factor than declared",
+    };
     private readonly Option<bool> _execute = AdminCommand.CreateExecuteOption();
     private readonly Option<string?> _format = AdminCommand.CreateFormatOption();
 
@@ -34,6 +38,7 @@ internal sealed class ApplyCommand
             apply._prune,
             apply._planId,
             apply._allowLockout,
+            apply._allowDrift,
             apply._execute,
             apply._format,
         };
@@ -44,7 +49,11 @@ internal sealed class ApplyCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var plan = new Plan(parsed.GetValue(_file)!, _prune.Read(parsed) ?? []);
+        var plan = new Plan(parsed.GetValue(_file)!, _prune.Read(parsed) ?? [])
+        {
+            AllowsDrift = parsed.GetValue(_allowDrift),
+            AllowsConcurrentRuns = parsed.GetValue(_planId) is null,
+        };
         var file = await ResourceFileReader.ReadAsync(parsed.GetValue(_file)!, cancellationToken).ConfigureAwait(false);
         var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using (admin.ConfigureAwait(false))
@@ -52,7 +61,7 @@ internal sealed class ApplyCommand
             var clusterId = await PlanOutput.PrintClusterAsync(admin, parsed, cancellationToken).ConfigureAwait(false);
             var caller = ConnectionOptions.Shared.GetSettings(parsed).Configure(new AdminOptions()).Security;
             var guard = new AccessGuard(admin, plan, caller, parsed.GetValue(_allowLockout), cancellationToken);
-            await new TopicPlanner(admin, plan, file.Topics, cancellationToken).PlanAsync().ConfigureAwait(false);
+            await new TopicPlanner(admin, plan, file.Topics, file.OwnedPrefixes, cancellationToken).PlanAsync().ConfigureAwait(false);
             await new UserPlanner(admin, plan, guard, cancellationToken).PlanAsync(file.Users).ConfigureAwait(false);
             await new AclPlanner(admin, plan, guard, cancellationToken).PlanAsync(file.Acls).ConfigureAwait(false);
             await QuotaPlanner.PlanAsync(admin, plan, file.Quotas, cancellationToken).ConfigureAwait(false);

@@ -69,12 +69,20 @@ internal static class ClusterReader
                 )
             )
             {
-                var overrides = configs[topic.Name].GetValue().Where(entry => entry is { Source: ConfigSource.Topic, Value: not null });
-                found[topic.Name] = new(topic, overrides.ToDictionary(entry => entry.Name, entry => entry.Value!.Trim()));
+                found[topic.Name] = ToTopic(topic, configs[topic.Name].GetValue());
             }
         }
 
         return (found, denied);
+    }
+
+    /// <summary>Reads one topic. Returns null if it is absent or denied.</summary>
+    public static async Task<ExistingTopic?> FindTopicAsync(Admin admin, string name, CancellationToken cancellationToken)
+    {
+        var topics = await admin.Topics.TryDescribeAsync([name], cancellationToken).ConfigureAwait(false);
+        var broker = await BrokerApis.FindBarnabasAsync(admin, cancellationToken).ConfigureAwait(false);
+        var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, [name], cancellationToken, broker).ConfigureAwait(false);
+        return (topics[name].Failure ?? configs[name].Failure) is null ? ToTopic(topics[name].GetValue(), configs[name].GetValue()) : null;
     }
 
     /// <summary>Reads all topics, except the internal ones.</summary>
@@ -125,4 +133,12 @@ internal static class ClusterReader
         var topics = await admin.Topics.TryDescribeAsync([.. names], cancellationToken).ConfigureAwait(false);
         return [.. topics.Where(topic => topic.Value.Error == ErrorCode.TopicAuthorizationFailed).Select(topic => topic.Key)];
     }
+
+    private static ExistingTopic ToTopic(TopicInfo topic, IEnumerable<ConfigEntry> config) =>
+        new(
+            topic,
+            config
+                .Where(entry => entry is { Source: ConfigSource.Topic, Value: not null })
+                .ToDictionary(entry => entry.Name, entry => entry.Value!.Trim())
+        );
 }

@@ -13,6 +13,25 @@ internal static class TopicRules
     /// <summary>The topic keys that name the topics to which a schedule topic writes.</summary>
     public static readonly string[] DestinationKeys = [ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey];
 
+    private static readonly string[] StateSuffixes =
+    [
+        "-changelog",
+        "-repartition",
+        "-subscription-registration-topic",
+        "-subscription-response-topic",
+        ".internal",
+    ];
+
+    private static readonly string[] StateParts =
+    [
+        "-KSTREAM-",
+        "-KTABLE-",
+        "dbhistory",
+        "schema-changes",
+        "schema-history",
+        "schemahistory",
+    ];
+
     /// <summary>The topic key for each key of a schedule's entry.</summary>
     public static IReadOnlyDictionary<string, string> ScheduleFields { get; } =
         new OrderedDictionary<string, string>
@@ -37,10 +56,13 @@ internal static class TopicRules
 
     /// <summary>Whether a name is conventional for the state of another program, such as Kafka Streams, Connect or MirrorMaker.</summary>
     public static bool LooksInternal(string topic) =>
-        topic is ['_', ..] or "connect-configs" or "connect-offsets" or "connect-status"
-        || topic.EndsWith("-changelog", StringComparison.Ordinal)
-        || topic.EndsWith("-repartition", StringComparison.Ordinal)
-        || topic.EndsWith(".internal", StringComparison.Ordinal);
+        topic is ['_', ..]
+        || Array.Exists(StateSuffixes, suffix => topic.EndsWith(suffix, StringComparison.Ordinal))
+        || Array.Exists(StateParts, part => topic.Contains(part, StringComparison.Ordinal))
+        || (
+            topic.Split('-', '_', '.') is [.. var words, "config" or "configs" or "offset" or "offsets" or "status" or "statuses"]
+            && Array.Exists(words, word => word is "connect" or "debezium" or "mirrormaker2" or "mm2")
+        );
 
     /// <summary>Whether a key holds state that the cluster or another command maintains.</summary>
     public static bool IsManagedKey(string key) =>

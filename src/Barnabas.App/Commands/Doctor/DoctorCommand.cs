@@ -25,7 +25,11 @@ internal static class DoctorCommand
                 await using var _ = admin.ConfigureAwait(false);
                 var findings = new List<Finding>();
                 var output = parsed.InvocationConfiguration.Output;
-                await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
+                var diagnosis = new ClusterDiagnosis(admin)
+                {
+                    OtherChecks = [(DenialDiagnosis.About, () => DenialDiagnosis.RunAsync(admin, cancellationToken))],
+                };
+                await foreach (var finding in diagnosis.RunAsync(cancellationToken).ConfigureAwait(false))
                 {
                     findings.Add(finding);
                     if (parsed.GetValue(format) is null)

@@ -17,7 +17,11 @@ internal static class KubernetesCommands
         };
 
     public static Option<string?> CreateUnlessRunningOption() =>
-        new("--unless-running") { Description = "Fail instead of creating a Secret if this StatefulSet exists", HelpName = "NAME" };
+        new("--unless-running")
+        {
+            Description = "Fail instead of creating a Secret if a pod of this StatefulSet has started",
+            HelpName = "NAME",
+        };
 
     private static Command CreatePasswordCommand()
     {

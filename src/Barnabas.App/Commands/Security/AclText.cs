@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Security;
 using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Cluster.Topics;
 using Acl = Barnabas.Client.Administering.Acl;
 using AclOperation = Barnabas.Client.Administering.AclOperation;
 using AclResource = Barnabas.Client.Administering.AclResource;
@@ -44,6 +45,13 @@ internal static class AclText
             return "'*' is a wildcard only at the end, and topic names cannot contain it";
         }
 
+        var isDotPrefix = acl is { IsPrefix: true, Name: "." or ".." };
+        if (acl.Resource == AclResource.Topic && acl.Name != All && !isDotPrefix && TopicNames.Validate(acl.Name) is not null)
+        {
+            return $"'{acl.Name}' is not a topic name, which has up to {TopicNames.MaxLength} letters, digits, '.', '_' and '-'; "
+                + "write one ACL for each topic";
+        }
+
         if (!AppliesTo(acl.Operation, acl.Resource))
         {
             return $"{acl.Operation} does not apply to the resource type {acl.Resource}";
@@ -70,6 +78,28 @@ internal static class AclText
             return $"{acl.Principal} has no principal type; write User:{acl.Principal}";
         }
 
-        return null;
+        // Such names are legal, but far more likely to be mistakes. A wrong grant shows itself, because the client fails.
+        return acl switch
+        {
+            { IsDenial: false } => null,
+            _ when isDotPrefix => "the pattern is a prefix, not a regular expression; write * to match all names",
+            _ when type != "User" => $"authenticated principals have the type User, not '{type}'",
+            _ => FindLiteralMistake(acl.Principal[(type.Length + 1)..]) ?? FindLiteralMistake(acl.Name),
+        };
+    }
+
+    private static string? FindLiteralMistake(string name)
+    {
+        // The subject of a certificate has commas, and may have a wildcard host name.
+        var plain = $"={name}".Replace("=*.", "", StringComparison.Ordinal).Replace("\\,", "", StringComparison.Ordinal);
+        var mistake = name switch
+        {
+            All => null,
+            _ when plain.Contains('*', StringComparison.Ordinal) => "its '*' is not a wildcard",
+            _ when name.Contains(',', StringComparison.Ordinal) && !name.Contains('=', StringComparison.Ordinal) => "it is not a list",
+            _ when name != name.Trim() || plain.Contains(", ", StringComparison.Ordinal) => "its spaces count",
+            _ => null,
+        };
+        return mistake is null ? null : $"'{name}' is compared literally, so {mistake}; write one ACL for each exact name";
     }
 }

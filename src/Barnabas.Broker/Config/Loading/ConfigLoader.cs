@@ -53,6 +53,7 @@ public static class ConfigLoader
 
         ContainerProfile.Apply(inputs, settings);
         StartFlags.Apply(inputs, settings);
+        ContainerVolumes.Apply(inputs, settings, diagnostics.Warnings);
         ValidateAll(settings, new ConfigProviders(settings, inputs.Environment), diagnostics);
         KeyAliases.Apply(settings);
         if (inputs.Listen is not null)
@@ -81,6 +82,7 @@ public static class ConfigLoader
             MemoryProfile.Apply(settings, memoryBytes);
         }
 
+        BitnamiClientAuth.Apply(inputs, settings, diagnostics);
         var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment), inputs.Review);
         StartFlags.Check(inputs, config);
 
@@ -225,7 +227,7 @@ public static class ConfigLoader
                     bitnami.Add(variable);
                 }
             }
-            else if (unknown.IsLikelyMistake && !KafkaEnvironment.IsUnrelated(variable))
+            else if (unknown.IsLikelyMistake)
             {
                 diagnostics.Add(origin, unknown);
             }

@@ -57,4 +57,8 @@ public sealed class ConfigInputs
 
     /// <summary>Collects the errors so that the validation can continue. If it is null, the first errors end the validation.</summary>
     internal ConfigReview? Review { get; init; }
+
+    /// <summary>Returns the value of an environment variable, or null if it is missing or blank.</summary>
+    internal string? FindVariable(string name) =>
+        Environment.FirstOrDefault(variable => variable.Key == name).Value?.Trim() is { Length: > 0 } value ? value : null;
 }

@@ -17,7 +17,7 @@ internal static class ContainerProfile
     /// <summary>Adds the defaults that are missing, if the process runs in the image.</summary>
     public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings)
     {
-        if (inputs.Environment.FirstOrDefault(variable => variable.Key == HostVariable).Value is not { Length: > 0 } host)
+        if (inputs.FindVariable(HostVariable) is not { } host)
         {
             return;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 
 namespace Barnabas.Broker.Config.Loading;
@@ -49,12 +50,13 @@ internal sealed class HostResolver
 
         try
         {
-            // Binding succeeds only for a local address. Nothing is sent.
-            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.Bind(new IPEndPoint(address, 0));
-            return true;
+            // Binding the address would prove nothing: with ip_nonlocal_bind, it succeeds for every address.
+            return NetworkInterface
+                .GetAllNetworkInterfaces()
+                .SelectMany(each => each.GetIPProperties().UnicastAddresses)
+                .Any(own => own.Address.GetAddressBytes().AsSpan().SequenceEqual(address.GetAddressBytes()));
         }
-        catch (SocketException)
+        catch (NetworkInformationException)
         {
             return false;
         }

@@ -49,6 +49,7 @@ internal static class KafkaEnvironment
             || IsKubernetesServiceVariable(variable, value)
             || NotKeys.Contains(variable)
             || ImageSecrets.Contains(variable)
+            || BitnamiClientAuth.Contains(variable)
         )
         {
             return null;
@@ -110,9 +111,6 @@ internal static class KafkaEnvironment
             }
         }
     }
-
-    /// <summary>Returns true for a container image's variable that only resembles a misspelled key.</summary>
-    public static bool IsUnrelated(string variable) => variable == "KAFKA_TLS_CLIENT_AUTH";
 
     /// <summary>Returns whether a variable has Bitnami's prefix.</summary>
     public static bool IsBitnami(string variable) => variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal);

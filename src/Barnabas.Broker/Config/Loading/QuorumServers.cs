@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 
 namespace Barnabas.Broker.Config.Loading;
 
@@ -126,7 +127,7 @@ internal static class QuorumServers
                     continue;
                 }
 
-                isLocal = Array.Exists(addresses, HostResolver.IsLocal);
+                isLocal = Array.Exists(addresses, address => IsOwn(address, controller));
             }
 
             if (!isLocal)
@@ -135,8 +136,23 @@ internal static class QuorumServers
             }
         }
 
-        // A single unresolvable name may be this node's own, as is common in containers. Several such names belong to other nodes that have
-        // not started yet.
-        return others.Count > 0 || unresolved.DistinctBy(server => server.Host).Count() > 1 ? [.. others, .. unresolved] : [];
+        // An unresolvable name that is the only entry may be this node's own, as is common in containers. NamedPeers decides whether such
+        // a node may create a cluster. Beside other entries, the name belongs to a node that has not started yet.
+        return others.Count > 0 || servers.Distinct().Count() > 1 ? [.. others, .. unresolved] : [];
     }
+
+    // Nodes on one host can share a port if each binds its own address.
+    private static bool IsOwn(IPAddress address, ListenerConfig? controller) =>
+        controller is { CanUseAnyPort: false, Bind.Address: var bound }
+        && !IsWildcard(bound)
+        && !IsWildcard(address)
+        && bound.AddressFamily == address.AddressFamily
+        && IPAddress.IsLoopback(bound) == IPAddress.IsLoopback(address)
+            ? bound.Equals(address) || (IsLocalhost(bound) && IsLocalhost(address))
+            : HostResolver.IsLocal(address);
+
+    private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    // Debian resolves the host's own name to 127.0.1.1.
+    private static bool IsLocalhost(IPAddress address) => address.GetAddressBytes() is [127, 0, 0 or 1, 1];
 }

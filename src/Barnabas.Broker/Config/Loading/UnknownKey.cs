@@ -12,7 +12,7 @@ internal readonly record struct UnknownKey(string Message, bool IsLikelyMistake,
     /// <summary>Keys that Kafka has removed, with advice for each.</summary>
     private static readonly Dictionary<string, string> Removed = new()
     {
-        ["zookeeper.connect"] = "KRaft has replaced ZooKeeper; remove the line",
+        ["zookeeper.connect"] = "KRaft has replaced ZooKeeper; remove the line, and set controller.quorum.voters for several nodes",
         ["inter.broker.protocol.version"] = "feature levels have replaced it; remove the line",
         ["log.message.format.version"] = "only record format 2 is written; remove the line",
         ["port"] = "use listeners",
@@ -51,7 +51,7 @@ internal readonly record struct UnknownKey(string Message, bool IsLikelyMistake,
     /// <summary>
     /// Returns the most similar known key. Kafka uses both <c>.class</c> and <c>.class.name</c> as suffixes, which are easily confused.
     /// </summary>
-    private static string? Nearest(string name)
+    public static string? Nearest(string name)
     {
         var known = ConfigTable.Broker.Keys.Select(key => key.Name).Concat(SafetyCriticalKeys.Unsupported.Select(key => key.Name)).ToList();
         return NearestName.Find(name, known)

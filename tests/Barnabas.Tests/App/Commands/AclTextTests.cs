@@ -26,6 +26,30 @@ public sealed class AclTextTests
         Assert.Contains(expected ?? "", warning ?? "");
     }
 
+    [Theory]
+    [InlineData("topic:cards,salaries", "alice", "not a topic name")]
+    [InlineData("topic: cards", "alice", "not a topic name")]
+    [InlineData("topic:card?*", "alice", "not a topic name")]
+    [InlineData("group: pay", "alice", "its spaces count")]
+    [InlineData("group:*-test", "alice", "not a wildcard")]
+    [InlineData("topic:cards", "test-*", "not a wildcard")]
+    [InlineData("topic:cards", "alice,bob", "not a list")]
+    [InlineData("topic:cards", "User: alice", "its spaces count")]
+    [InlineData("topic:cards", "CN=alice, O=Shop", "its spaces count")]
+    [InlineData("topic:cards", "Group:test", "the type User")]
+    [InlineData("topic:.*", "alice", "not a regular expression")]
+    [InlineData("topic:cards", @"CN=*.example.com,O=Shop\, Inc.", null)]
+    [InlineData("group:*", "*", null)]
+    public void Denial_with_a_mistaken_name_causes_a_warning(string resource, string principal, string? expected)
+    {
+        var (kind, name, isPrefix) = AclSyntax.ParseResource(resource);
+        var warning = AclText.FindIneffectiveReason(
+            new Acl(kind, name, AclSyntax.ParsePrincipal(principal), AclOperation.Read) { IsPrefix = isPrefix, IsDenial = true }
+        );
+        Assert.Equal(expected is null, warning is null);
+        Assert.Contains(expected ?? "", warning ?? "");
+    }
+
     [Fact]
     public void Operation_that_does_not_apply_to_the_resource_causes_a_warning()
     {

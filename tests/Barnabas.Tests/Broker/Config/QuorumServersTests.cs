@@ -30,10 +30,11 @@ public sealed class QuorumServersTests
     [InlineData("LOCALHOST:9093,[::1]:9093")]
     [InlineData("kafka:9093")]
     [InlineData("nowhere:9093")]
-    [InlineData("kafka:9093,nowhere:9093")]
     public void Address_of_the_local_controller_is_excluded(string servers) => Assert.Equal("", GetOthers(servers));
 
     [Theory]
+    [InlineData("kafka:9093,nowhere:9093", "nowhere:9093")]
+    [InlineData("127.0.0.1:9093,127.0.0.2:9093,127.0.0.3:9093", "127.0.0.2:9093,127.0.0.3:9093")]
     [InlineData("other:9093", "other:9093")]
     [InlineData("192.0.2.8:9093", "192.0.2.8:9093")]
     [InlineData("kafka:9093,other:9093", "other:9093")]

@@ -26,7 +26,8 @@ public sealed class UnknownKeyTests : IDisposable
     )]
     [InlineData(
         "zookeeper.connect=a",
-        "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line"
+        "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line, "
+            + "and set controller.quorum.voters for several nodes"
     )]
     public void Unknown_key_in_a_file_is_a_warning_or_an_error_in_strict_mode(string line, string expected)
     {

@@ -10,7 +10,14 @@ internal sealed record ResourceFile(
     IReadOnlyList<DeclaredUser> Users,
     IReadOnlyList<DeclaredAcl> Acls,
     IReadOnlyList<DeclaredQuota> Quotas
-);
+)
+{
+    /// <summary>The key of <see cref="OwnedPrefixes"/>.</summary>
+    public const string OwnedPrefixesKey = "ownedTopicPrefixes";
+
+    /// <summary>The prefixes of the topics and schedules that pruning may delete, or null for all.</summary>
+    public IReadOnlyList<string>? OwnedPrefixes { get; init; }
+}
 
 /// <summary>The top-level keys of a resource file. Stateless.</summary>
 internal static class Sections

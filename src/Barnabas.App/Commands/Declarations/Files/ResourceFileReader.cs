@@ -24,10 +24,12 @@ internal static class ResourceFileReader
         List<DeclaredUser> users = [];
         List<DeclaredAcl> acls = [];
         List<DeclaredQuota> quotas = [];
+        List<string>? prefixes = null;
         problems.Collect(() =>
         {
             var root = YamlReader.Read(text);
-            root.AllowKeys(Sections.All);
+            root.AllowKeys([.. Sections.All, ResourceFile.OwnedPrefixesKey]);
+            prefixes = root.Find(ResourceFile.OwnedPrefixesKey)?.GetOneOrMore().Select(ReadTopicName).ToList();
             ReadEach(root.Find(Sections.Topics), entry => topics.Add(ReadTopic(entry, [])));
             ReadEach(root.Find(Sections.Schedules), entry => topics.Add(ReadSchedule(entry)));
             ReadEach(root.Find(Sections.Users), entry => users.Add(ReadUser(entry with { MayHoldSecret = true }, directory)));
@@ -40,7 +42,7 @@ internal static class ResourceFileReader
         RejectDuplicates(users.Select(user => (user.Name, user.Line, $"user {user.Name}")));
         RejectDuplicates(quotas.Select(quota => (quota.Entity, quota.Line, $"the quota of {quota.Entity}")));
         problems.ThrowIfAny();
-        return new(topics, users, acls, quotas);
+        return new(topics, users, acls, quotas) { OwnedPrefixes = prefixes };
 
         void ReadEach(YamlNode? section, Action<YamlNode> read)
         {

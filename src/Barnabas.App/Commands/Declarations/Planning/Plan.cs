@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using Barnabas.App.Commands.Declarations.Files;
 using Barnabas.App.Output;
+using Barnabas.Base;
 using Barnabas.Client;
 
 namespace Barnabas.App.Commands.Declarations.Planning;
@@ -42,6 +43,9 @@ internal sealed record Step(Phase Phase, int Line, IReadOnlyList<Change> Changes
     /// <summary>Lets the cluster validate the requests, where the protocol allows that.</summary>
     public Func<Task>? ValidateAsync { get; init; }
 
+    /// <summary>Returns whether an error only means that another client has made the same change.</summary>
+    public Func<ErrorCode, Task<bool>>? IsDoneAsync { get; init; }
+
     /// <summary>The lines of the keys that an error of the cluster may name.</summary>
     public IReadOnlyDictionary<string, int> KeyLines { get; init; } = new Dictionary<string, int>();
 }
@@ -59,6 +63,12 @@ internal sealed class Plan(string path, IReadOnlyCollection<string> pruned)
     private readonly List<Step> _steps = [];
 
     public Problems Problems { get; } = new(path);
+
+    /// <summary>Whether counts that a plan cannot change are warnings instead of problems.</summary>
+    public bool AllowsDrift { get; init; }
+
+    /// <summary>Whether a step succeeds if another client has made its change first.</summary>
+    public bool AllowsConcurrentRuns { get; init; }
 
     public IEnumerable<Change> Changes => _steps.OrderBy(step => step.Phase).SelectMany(step => step.Changes);
 
@@ -113,10 +123,25 @@ internal sealed class Plan(string path, IReadOnlyCollection<string> pruned)
         }
     }
 
-    private static async Task<List<DeclarationException>> RunAsync(Step[] steps, Func<Step, Task> run)
+    private async Task RunStepAsync(Step step, Func<Step, Task> run)
+    {
+        try
+        {
+            await run(step).ConfigureAwait(false);
+        }
+        catch (BarnabasException exception) when (AllowsConcurrentRuns && step.IsDoneAsync is { } isDone)
+        {
+            if (!await isDone(exception.Error).ConfigureAwait(false))
+            {
+                throw;
+            }
+        }
+    }
+
+    private async Task<List<DeclarationException>> RunAsync(Step[] steps, Func<Step, Task> run)
     {
         List<DeclarationException> failures = [];
-        foreach (var (step, running) in steps.Zip(Array.ConvertAll(steps, step => run(step))))
+        foreach (var (step, running) in steps.Zip(Array.ConvertAll(steps, step => RunStepAsync(step, run))))
         {
             try
             {

@@ -10,9 +10,16 @@ using Barnabas.Protocol.Schedules;
 namespace Barnabas.App.Commands.Declarations.Planning;
 
 /// <summary>Plans the changes to topics and schedule topics. Owned by one command.</summary>
-internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<DeclaredTopic> topics, CancellationToken cancellationToken)
+internal sealed class TopicPlanner(
+    Admin admin,
+    Plan plan,
+    IReadOnlyList<DeclaredTopic> topics,
+    IReadOnlyList<string>? ownedPrefixes,
+    CancellationToken cancellationToken
+)
 {
     private readonly Dictionary<string, DeclaredTopic> _declared = topics.ToDictionary(topic => topic.Name);
+    private readonly ConcurrentChanges _concurrent = new(admin, cancellationToken);
     private Dictionary<string, ExistingTopic> _existing = [];
 
     public async Task PlanAsync()
@@ -27,9 +34,14 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
             await ReadDeclaredAsync().ConfigureAwait(false);
         }
 
+        foreach (var topic in plan.AllowsDrift ? topics : [])
+        {
+            AcceptDrift(topic);
+        }
+
         foreach (var topic in topics)
         {
-            plan.Problems.Collect(() => PlanTopic(topic));
+            plan.Problems.Collect(() => PlanTopic(_declared[topic.Name]));
         }
     }
 
@@ -56,6 +68,16 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
         }
 
         plan.Problems.ThrowIfAny();
+    }
+
+    // The entry gets the existing counts, because the schedules of a topic follow them.
+    private void AcceptDrift(DeclaredTopic topic)
+    {
+        if (_existing.GetValueOrDefault(topic.Name) is { IsMirrored: false } existing && FindDrift(topic, existing) is { } drift)
+        {
+            plan.Warn(topic.Line, $"{topic.Name} {drift}");
+            _declared[topic.Name] = topic with { Partitions = Grows(topic.Name) ? topic.Partitions : null, ReplicationFactor = null };
+        }
     }
 
     private void PlanTopic(DeclaredTopic topic)
@@ -94,6 +116,12 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
             (null, not null) => "is an ordinary topic; choose another name, or convert it with 'barnabas schedule create'",
             var (current, wanted) when current != wanted =>
                 $"has the target {current}; to redirect its waiting records, set {ScheduleSettings.TargetKey} with 'barnabas topic alter'",
+            _ => FindDrift(topic, existing),
+        };
+
+    private static string? FindDrift(DeclaredTopic topic, ExistingTopic existing) =>
+        topic switch
+        {
             _ when topic.Partitions < existing.Partitions => $"has {existing.Partitions} partitions, and partitions cannot be removed",
             _ when topic.ReplicationFactor is { } factor && factor != existing.ReplicationFactor =>
                 $"has the replication factor {existing.ReplicationFactor}; a change moves data, so first run "
@@ -184,6 +212,7 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
             new(GetPhase(topic), topic.Line, changes, () => admin.Topics.CreateAsync(created, cancellationToken))
             {
                 ValidateAsync = () => admin.Topics.ValidateAsync(validated, cancellationToken, destinations),
+                IsDoneAsync = error => _concurrent.IsCreatedAsync(error, created),
                 KeyLines = topic.ConfigLines,
             }
         );
@@ -239,6 +268,7 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
             new(Phase.Partitions, topic.Line, [.. changes], () => admin.Topics.SetPartitionCountAsync(topic.Name, count, cancellationToken))
             {
                 ValidateAsync = () => admin.Topics.SetPartitionCountAsync(topic.Name, count, validateOnly: true, cancellationToken),
+                IsDoneAsync = error => _concurrent.HasGrownAsync(error, topic.Name, count),
             }
         );
     }
@@ -248,7 +278,9 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
         static bool IsAlwaysKept(ExistingTopic topic) => topic.IsMirrored || topic.HoldsDeadLetters || TopicRules.LooksInternal(topic.Name);
         var pruned = _existing
             .Values.Where(topic =>
-                !_declared.ContainsKey(topic.Name) && plan.Prunes(topic.Target is null ? Sections.Topics : Sections.Schedules)
+                !_declared.ContainsKey(topic.Name)
+                && plan.Prunes(topic.Target is null ? Sections.Topics : Sections.Schedules)
+                && ownedPrefixes?.Any(prefix => topic.Name.StartsWith(prefix, StringComparison.Ordinal)) != false
             )
             .ToList();
         var candidates = pruned.Where(topic => !IsAlwaysKept(topic)).Select(topic => topic.Info);
@@ -260,6 +292,14 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
         }
 
         var deleted = undeclared[false].ToDictionary(topic => topic.Name);
+        if (ownedPrefixes is null && deleted.Count > 0)
+        {
+            plan.Warn(
+                Problems.NoLine,
+                $"--prune cannot recognize the state of every program; limit it with {ResourceFile.OwnedPrefixesKey} in the file"
+            );
+        }
+
         plan.CheckPruning(
             Sections.Topics,
             topics.Count(topic => topic.Target is null),
@@ -294,7 +334,12 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
 
             var phase = topic.Target is null ? Phase.Deletions : Phase.ScheduleDeletions;
             var change = new Change(Change.Delete, GetKind(topic.Target), name, "id", $"{topic.Info.Id}");
-            plan.Add(new(phase, Problems.NoLine, [change], () => admin.Topics.DeleteExactAsync(topic.Info, cancellationToken)));
+            plan.Add(
+                new(phase, Problems.NoLine, [change], () => admin.Topics.DeleteExactAsync(topic.Info, cancellationToken))
+                {
+                    IsDoneAsync = ConcurrentChanges.IsDeletedAsync,
+                }
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
 using Barnabas.App.Commands.Declarations.Files;
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Protocol.Sasl;
@@ -89,7 +90,12 @@ internal sealed class UserPlanner(Admin admin, Plan plan, AccessGuard guard, Can
             plan.Warn(user.Line, $"{user.Name} runs this command; after the change, its client settings need the declared password");
         }
 
-        plan.Add(new(phase, user.Line, [row], () => admin.Users.ChangeAsync(user.Name, [change], cancellationToken)));
+        plan.Add(
+            new(phase, user.Line, [row], () => admin.Users.ChangeAsync(user.Name, [change], cancellationToken))
+            {
+                IsDoneAsync = error => Task.FromResult(row.Action == Change.Delete && error == ErrorCode.ResourceNotFound),
+            }
+        );
         return guard.RequireAlterAsync(user.Line);
     }
 }

@@ -1,0 +1,107 @@
+using System.Net;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+
+namespace Barnabas.App.Start.FirstStart;
+
+/// <summary>Finds signs of other nodes in the input of a node that would be the only controller. Stateless.</summary>
+internal static class NamedPeers
+{
+    private const string OffsetsFactor = "offsets.topic.replication.factor";
+
+    private static readonly string[] ReplicaKeys =
+    [
+        OffsetsFactor,
+        "default.replication.factor",
+        "min.insync.replicas",
+        "transaction.state.log.replication.factor",
+    ];
+
+    /// <summary>Returns the evidence and the remedy, or null.</summary>
+    public static string? Find(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored)
+    {
+        // A single static voter has this node's ID, which is a statement and not a guess.
+        if (config.Items(QuorumServers.VotersKey).Length > 0)
+        {
+            return null;
+        }
+
+        var evidence = FindInUnknownKeys(ignored)
+            ?? (config.Items(QuorumServers.Key).Length > 0 ? FindInServers(config) : FindWithoutQuorum(inputs, config, ignored));
+        return evidence is null
+            ? null
+            : $"{evidence}, but this node knows no other controller, so it forms a separate cluster. For several nodes, give each "
+                + $"process.roles, a CONTROLLER listener and the same {QuorumServers.VotersKey} (ID@HOST:PORT,...) or {QuorumServers.Key}. "
+                + "For a single node, remove that setting";
+    }
+
+    private static string? FindInUnknownKeys(IgnoredInput ignored) =>
+        (ignored.FindMisspelled(QuorumServers.Key, QuorumServers.VotersKey) ?? ignored.Find("initial.controllers")) is { } setting
+        && ConfigRules.Items(setting.Value).Length > 1
+            ? $"{setting.Origin}: the unknown key '{setting.Key}' lists several controllers"
+            : null;
+
+    private static string? FindInServers(BrokerConfig config)
+    {
+        var subject = $"{config.GetOrigin(QuorumServers.Key)}: {QuorumServers.Key}";
+        var hosts = config.Items(QuorumServers.Key).Select(GetHost).Where(host => !IsLocalhost(host)).Distinct().ToList();
+        if (hosts is not [var name])
+        {
+            return hosts.Count == 0 ? null : $"{subject} lists several hosts, whose addresses all belong to this one";
+        }
+
+        var addresses = HostResolver.System.GetAddresses(name);
+        if (addresses.Length == 0)
+        {
+            return IsOwnName(config, name) ? null : $"{subject} names the host {name}, which cannot be resolved";
+        }
+
+        return addresses
+            .GroupBy(address => address.AddressFamily)
+            .Any(same => same.Distinct().Count() > 1 && !same.All(HostResolver.IsLocal))
+            ? $"{subject} names {name}, which also has the addresses of other hosts"
+            : null;
+    }
+
+    private static string? FindWithoutQuorum(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored)
+    {
+        var isContainer = inputs.FindVariable(ContainerProfile.HostVariable) is not null;
+        var replicated = Array.Find(ReplicaKeys, key => config.LongIfSet(key) > 1);
+        if (ignored.Find("zookeeper.connect") is not { } zooKeeper)
+        {
+            // Outside of a container, this is how the first node of a growing cluster may start.
+            return isContainer && replicated is not null ? $"{config.GetOrigin(replicated)}: {replicated} needs several brokers" : null;
+        }
+
+        var subject = $"{zooKeeper.Origin}: ZooKeeper is not supported, and zookeeper.connect";
+        if (replicated is not null || config.NodeId > 1)
+        {
+            var key = replicated ?? "broker.id";
+            return $"{subject} with {key}={config.Text(key)} describes several brokers";
+        }
+
+        // Testcontainers runs ZooKeeper beside its broker. With a separate ZooKeeper, only one ID may start, so that the brokers of one
+        // file cannot form two clusters.
+        var isAlone =
+            config.LongIfSet(OffsetsFactor) == 1
+            || (isContainer && config.Listeners.All(listener => IsLocalhost(listener.Advertised.Host)));
+        return
+            ConfigRules.Items(zooKeeper.Value.Split('/')[0]) is [var server]
+            && (IsLocalhost(GetHost(server)) || (isAlone && config.NodeId == 1))
+            ? null
+            : $"{subject} names a service that other brokers may share";
+    }
+
+    private static string GetHost(string address) => HostAndPort.TryParse(address, out var parsed) ? parsed.Host : address;
+
+    private static bool IsLocalhost(string host) =>
+        IPAddress.TryParse(host, out var address)
+            ? address.Equals(IPAddress.Loopback) || address.Equals(IPAddress.IPv6Loopback)
+            : host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsOwnName(BrokerConfig config, string host) =>
+        config
+            .Listeners.Select(listener => listener.Advertised.Host)
+            .Append(HostResolver.System.ShortName)
+            .Contains(host, StringComparer.OrdinalIgnoreCase);
+}

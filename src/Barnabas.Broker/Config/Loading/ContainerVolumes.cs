@@ -1,0 +1,70 @@
+using Barnabas.Log.Directories;
+
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>
+/// Selects the data directory of a container whose volume is mounted where another Kafka image keeps its data. This image's own directory
+/// is then an anonymous volume, which a new container does not get back. Stateless.
+/// </summary>
+internal static class ContainerVolumes
+{
+    private const string OwnDirectory = "data",
+        Key = "log.dirs";
+
+    /// <summary>The data directories of other images, each with the highest directory at which users mount its volume.</summary>
+    private static readonly (string Volume, string Data)[] Conventions =
+    [
+        ("/bitnami", "/bitnami/kafka/data"),
+        ("/kafka", "/kafka/data"),
+        ("/tmp/kafka-logs", "/tmp/kafka-logs"),
+        ("/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"),
+        ("/var/lib/kraft-combined-logs", "/var/lib/kraft-combined-logs"),
+    ];
+
+    /// <summary>Sets <c>log.dirs</c>, if the process runs in the image and no source names a directory.</summary>
+    /// <exception cref="StartupException">Several directories qualify.</exception>
+    public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings, List<string> warnings)
+    {
+        if (inputs.FindVariable(ContainerProfile.HostVariable) is null || settings.ContainsKey(Key) || settings.ContainsKey("log.dir"))
+        {
+            return;
+        }
+
+        var found = Conventions.SelectMany(each => FindData(each.Volume).Concat(FindData(each.Data))).Distinct().ToList();
+        if (found.Count == 0)
+        {
+            found.AddRange(
+                from each in Conventions
+                where Mount.Find(each.Data) is { IsWritable: true } mount && Mount.IsWithin(mount.Target, each.Volume)
+                select each.Data
+            );
+        }
+
+        if (found is not [var first, ..])
+        {
+            return;
+        }
+
+        if (FindData(OwnDirectory).Any())
+        {
+            warnings.Add(
+                $"{first} is not used, because {Path.GetFullPath(OwnDirectory)} has data. Unless that is a named volume, a new container "
+                    + $"loses the data; stop this one, and move its files to {first}"
+            );
+            return;
+        }
+
+        settings[Key] =
+            found.Count == 1
+                ? new ConfigSetting(Key, first, "the volumes of the container")
+                : throw new StartupException($"each of {string.Join(", ", found)} could be the data directory; set KAFKA_LOG_DIRS");
+    }
+
+    // Some images add a subdirectory with the host name or the node ID.
+    private static IEnumerable<string> FindData(string directory) =>
+        IsFormatted(directory) ? [directory]
+        : Directory.Exists(directory) ? Directory.EnumerateDirectories(directory, "*", new EnumerationOptions()).Where(IsFormatted)
+        : [];
+
+    private static bool IsFormatted(string directory) => File.Exists(Path.Join(directory, MetaProperties.FileName));
+}

@@ -1,0 +1,23 @@
+namespace Barnabas.Broker.Config.Loading;
+
+/// <summary>A mount in the namespace of this process. Immutable.</summary>
+/// <param name="Source">The mounted directory, relative to the root of its file system.</param>
+/// <param name="Target">The mount point.</param>
+/// <param name="IsWritable">False for a read-only mount.</param>
+internal sealed record Mount(string Source, string Target, bool IsWritable)
+{
+    private const string Table = "/proc/self/mountinfo";
+
+    /// <summary>Returns the mount that contains a full path, or null if the system does not report it.</summary>
+    public static Mount? Find(string path) =>
+        (File.Exists(Table) ? File.ReadAllLines(Table) : [])
+            .Select(line => line.Split(' '))
+            .Where(fields => fields.Length > 5 && IsWithin(path, fields[4]))
+            .Select(fields => new Mount(fields[3], fields[4], fields[5].StartsWith("rw", StringComparison.Ordinal)))
+            .OrderBy(mount => mount.Target.Length)
+            .LastOrDefault();
+
+    /// <summary>Returns whether a full path is a directory, or is below it.</summary>
+    public static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
+}
