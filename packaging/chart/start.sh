@@ -32,5 +32,15 @@ if ((NODE_ID < CONTROLLERS)); then
 else
   set -- --config controller.quorum.auto.join.enable=false
 fi
-exec barnabas start /etc/barnabas/server.properties --config "node.id=$NODE_ID" --config "process.roles=${roles#,}" \
+set -- /etc/barnabas/server.properties --config "node.id=$NODE_ID" --config "process.roles=${roles#,}" \
   --config "listeners=${listeners#,}" --config "advertised.listeners=${advertised#,}" ${ZONE:+--config "broker.rack=$ZONE"} "$@"
+
+if [[ -v TIER_RESTORE ]]; then
+  # A restore needs a first user. The next installation replaces this password.
+  echo "exec barnabas tier restore ${*@Q} --user admin --password-file /etc/barnabas/password" '"$@"' >/tmp/restore
+  echo "tiering.restore is set, so no node starts. Run 'bash /tmp/restore' in the first pod."
+  trap 'kill $!; exit 143' TERM
+  sleep infinity & wait
+  exit 1
+fi
+exec barnabas start "$@"

@@ -49,6 +49,7 @@ tls:
   existingSecret: ""
 
 # SCRAM users besides admin. The Secret RELEASE-user-NAME has each password, and is created if it is missing.
+# NAME is in lower case, with a hyphen for each _, . and @.
 users: []
 # The lists topics, schedules, acls and quotas of barnabas apply. The chart never deletes them. Quote large numbers here too.
 apply: {}
@@ -88,6 +89,8 @@ tiering:
   prefix: ""
   # A Secret with access-key-id and secret-access-key. Without one, the brokers use the identity of their service account.
   existingSecret: ""
+  # Starts the pods without nodes, so that you can restore a lost cluster from the bucket.
+  restore: false
 
 # Captures and copy-mode mirrors that write to this cluster, by name. Each has a user from the list above and its config,
 # and optionally replicas, env, resources, serviceAccountName, volumes and volumeMounts.

@@ -77,6 +77,8 @@ class Pod:
                     urllib.request.urlopen(f"http://{self.sandbox.address}:{port}{path}", timeout=timeout).close()
                 case {"tcpSocket": {"port": port}, "timeoutSeconds": timeout}:
                     socket.create_connection((self.sandbox.address, port), timeout).close()
+                case {"exec": {"command": command}}:
+                    return self.sandbox.start(command).wait() == 0
             return True
         except OSError:
             return False

@@ -7,6 +7,11 @@
 {{ prepend (.Values.users | default list) "admin" | toJson }}
 {{- end }}
 
+{{/* The Secret with a user's password. Its name allows fewer characters than that of the user. Takes (list $ USER). */}}
+{{- define "barnabas.userSecret" -}}
+{{ include "barnabas.name" (first .) }}-user-{{ regexReplaceAll "[^a-z0-9]" (lower (last .)) "-" }}
+{{- end }}
+
 {{/* The labels that select a component. Takes (list $ COMPONENT). Claims inherit them, so they must never change. */}}
 {{- define "barnabas.labels" -}}
 {{- dict "app.kubernetes.io/name" "barnabas" "app.kubernetes.io/instance" (include "barnabas.name" (first .)) "app.kubernetes.io/component" (last .) | toJson -}}

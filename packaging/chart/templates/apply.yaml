@@ -12,12 +12,13 @@ metadata:
 data:
   cluster.yaml: |
     {{- merge (dict "users" $users) (.Values.apply | default dict) | toYaml | nindent 4 }}
+{{- if not .Values.tiering.restore }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "barnabas.metadata" (list . $name "job") | nindent 2 }}
-  {{- include "barnabas.hook" (list "post-install,post-upgrade" 0) | nindent 2 }}
+  {{- include "barnabas.hook" (list "post-install,post-upgrade,post-rollback" 0) | nindent 2 }}
 spec:
   backoffLimit: 2
   ttlSecondsAfterFinished: 86400
@@ -36,7 +37,7 @@ spec:
             sources:
               - configMap: { name: {{ $name }} }
               {{- range $users }}
-              - secret: { name: {{ $release }}-user-{{ .name }}, items: [{ key: password, path: {{ quote .name }} }] }
+              - secret: { name: {{ include "barnabas.userSecret" (list $ .name) }}, items: [{ key: password, path: {{ quote .name }} }] }
               {{- end }}
       containers:
         - {{ include "barnabas.container" . | indent 10 | trim }}
@@ -52,8 +53,11 @@ spec:
                   sleep 2
                 done
               done
-              exec barnabas apply /etc/apply/cluster.yaml --execute --command-config /etc/barnabas/client.properties
+              # Added partitions must not prevent the other changes. image.tag can select a version that lacks the option.
+              [[ $(barnabas apply --help) != *--allow-drift* ]] || set -- --allow-drift
+              exec barnabas apply /etc/apply/cluster.yaml "$@" --execute --command-config /etc/barnabas/client.properties
           resources: {{ include "barnabas.smallResources" . }}
           volumeMounts:
             {{- include "barnabas.mounts" . | nindent 12 }}
             - { name: apply, mountPath: /etc/apply, readOnly: true }
+{{- end }}

@@ -35,7 +35,7 @@ spec:
       serviceAccountName: {{ .serviceAccountName | default "default" | quote }}
       automountServiceAccountToken: false
       volumes:
-        {{- include "barnabas.volumes" (dict "root" $ "files" $files "password" (print $release "-user-" .user)) | nindent 8 }}
+        {{- include "barnabas.volumes" (dict "root" $ "files" $files "password" (include "barnabas.userSecret" (list $ .user))) | nindent 8 }}
         {{- range .volumes }}
         - {{ toJson . }}
         {{- end }}

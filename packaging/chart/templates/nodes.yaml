@@ -100,10 +100,16 @@ spec:
             - { name: TIER_ACCESS_KEY_ID, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: access-key-id } } }
             - { name: TIER_SECRET_ACCESS_KEY, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: secret-access-key } } }
             {{- end }}
+            {{- if $.Values.tiering.restore }}
+            - { name: TIER_RESTORE, value: "true" }
+            {{- end }}
             {{- range $.Values.env }}
             - {{ toJson . }}
             {{- end }}
           ports: [{ name: metrics, containerPort: 9080 }]
+          {{- if $.Values.tiering.restore }}
+          readinessProbe: { exec: { command: [test, -s, /tmp/restore] }, periodSeconds: 2 }
+          {{- else }}
           readinessProbe: { httpGet: { path: /health/synced, port: 9080 }, periodSeconds: 2, timeoutSeconds: 10 }
           livenessProbe:
             httpGet: { path: /health/live, port: 9080 }
@@ -121,6 +127,7 @@ spec:
                   - >-
                     barnabas cluster can-stop "$NODE_ID" --wait {{ $.Values.stopWaitSeconds }}
                     --command-config /etc/barnabas/client.properties 2>&1 | tee /proc/1/fd/1
+          {{- end }}
           resources: {{ toJson .values.resources }}
           volumeMounts:
             {{- include "barnabas.mounts" $ | nindent 12 }}

@@ -27,7 +27,7 @@ template:
 {{- $name := include "barnabas.name" . }}
 {{- $passwords := list (print $name "-node") }}
 {{- range include "barnabas.users" . | fromJsonArray }}
-{{- $passwords = append $passwords (print $name "-user-" .) }}
+{{- $passwords = append $passwords (include "barnabas.userSecret" (list $ .)) }}
 {{- end }}
 
 {{- /* The hosts of each certificate besides the names of its Service, by Service. */}}
@@ -48,6 +48,7 @@ template:
 {{- $issue := list }}
 {{- $rules := list (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "get") "resourceNames" (list (print $name "-ca"))) }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "verbs" (list "get") "resourceNames" (list $name)) }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list")) }}
 {{- $guard := print " --unless-running " $name }}
 {{- range $service, $hosts := $certificates }}
 {{- $qualified := print $service "." $.Release.Namespace }}

@@ -27,3 +27,17 @@
 {{- if has "admin" .Values.users }}
 {{- fail "Remove admin from users, because the chart always creates that super user." }}
 {{- end }}
+{{- $owners := dict }}
+{{- range include "barnabas.users" . | fromJsonArray }}
+{{- $secret := include "barnabas.userSecret" (list $ .) }}
+{{- if hasKey $owners $secret }}
+{{- fail (printf "Rename the user %s, because it would share the Secret %s with %s." . $secret (get $owners $secret)) }}
+{{- end }}
+{{- $_ := set $owners $secret . }}
+{{- end }}
+{{- if and .Values.tiering.restore (or (not .Values.tiering.enabled) .Values.brokers.replicas) }}
+{{- fail "tiering.restore needs tiering.enabled, and a layout without brokers.replicas." }}
+{{- end }}
+{{- if and .Values.tiering.restore .Release.IsUpgrade }}
+{{- fail "tiering.restore would stop all nodes of this release. Uninstall it first." }}
+{{- end }}

@@ -77,7 +77,6 @@ public sealed class ChartOptionTests : IDisposable
             openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=public -addext subjectAltName=DNS:kafka.test -keyout tls.key -out tls.crt
             kubectl create secret tls public --key=tls.key --cert=tls.crt
             kubectl create secret generic kafka-tls --from-file=ca.crt=authority.pem
-            kubectl create secret generic bucket --from-literal=access-key-id=key --from-literal=secret-access-key=secret
             """
         );
 
@@ -124,21 +123,85 @@ public sealed class ChartOptionTests : IDisposable
         _cluster.AssertNoContainerFailed();
     }
 
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes)]
+    public void Rendered_chart_starts_without_hooks_and_accepts_a_new_image()
+    {
+        _cluster.AddValues("replicas: 1\ncontrollers: 1\nconsole: { enabled: false }");
+        foreach (var tag in (string[])["first", "second"])
+        {
+            _cluster.Run($"sed -i '/^  tag:/d; /^image:/a\\  tag: {tag}' values.yaml");
+            _cluster.Run(Snippets.With("docs/deploy/kubernetes.md", "helm template"));
+            _cluster.Run("kubectl wait --for=condition=Complete jobs --all --timeout=8m; kubectl rollout status statefulset kafka");
+            Assert.EndsWith(tag, _cluster.Get("pod kafka-0", ".spec.containers[0].image"));
+            Assert.Contains("orders", _cluster.Run("admin topic list"));
+        }
+    }
+
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes)]
+    public void Rollback_restores_topic_settings_despite_added_partitions()
+    {
+        _cluster.AddValues("replicas: 1\ncontrollers: 1\nconsole: { enabled: false }");
+        _cluster.Install();
+        _cluster.Run("admin topic alter orders -p 12; sed -i s/604800000/604800/ values.yaml");
+        _cluster.Upgrade("users={shop,order_service}");
+        Assert.Contains("order_service", _cluster.Run("admin user list"));
+        Assert.Matches(@"\b604800\b", _cluster.Run("admin export --only topics"));
+        _cluster.Run("helm rollback kafka --wait");
+        Assert.Contains("604800000", _cluster.Run("admin export --only topics"));
+    }
+
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes, Need.S3)]
+    public void Release_is_restored_from_its_bucket()
+    {
+        StartBucket();
+        _cluster.AddValues(
+            $$"""
+            console: { enabled: false }
+            stopWaitSeconds: 10
+            config: { remote.log.manager.task.interval.ms: 1000, log.retention.check.interval.ms: 1000 }
+            tiering: { enabled: true, bucket: events, region: us-east-1, endpoint: "http://{{Gateway}}:8333", existingSecret: bucket }
+            """
+        );
+        _cluster.Install();
+        _cluster.Run(
+            "admin topic create events -c remote.storage.enable=true -c local.retention.ms=1000; echo tiered | admin produce events"
+        );
+        _cluster.Await("! ls volumes/*/log/events-0/00000000000000000000.log");
+
+        _cluster.Run(Snippets.With("docs/operate/kubernetes.md", "tiering.restore=true"));
+        _cluster.Run(Snippets.With("docs/operate/kubernetes.md", "/tmp/restore").Replace("--execute", "--execute --force"));
+        _cluster.Run(Snippets.With("docs/operate/kubernetes.md", "values.yaml --wait\n"));
+        Assert.Equal("tiered", _cluster.Run("admin consume events --from start -n 1"));
+        Assert.Equal("0 1 2", _cluster.GetVoters());
+        _cluster.Run("echo new | barnabas produce orders --command-config shop.properties");
+    }
+
     // These servers run in the namespaces of the cluster, and end with it.
-    private void StartOtherServers()
+    private void StartBucket()
     {
         _cluster.Run(
             $"""
-            mkdir s3 database
+            mkdir s3
             AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret '{S3Server.ProgramPath}' server -dir=s3 -ip={Gateway} -s3 \
               -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=50 &>logs/s3 &
+            kubectl create secret generic bucket --from-literal=access-key-id=key --from-literal=secret-access-key=secret
+            """
+        );
+        _cluster.Await($"curl -fs -X PUT -d x http://{Gateway}:8888/buckets/events/ready");
+    }
+
+    private void StartOtherServers()
+    {
+        StartBucket();
+        _cluster.Run(
+            $"""
+            mkdir database
             barnabas start --listen {Gateway}:9092 --insecure-allow-public &>logs/old-kafka &
             mariadb-install-db --no-defaults --datadir=$PWD/database --skip-test-db --force
             mariadbd --no-defaults --user=root --datadir=$PWD/database --socket=/run/database --bind-address={Gateway} --skip-name-resolve \
               --log-bin=binlog --binlog-format=ROW --binlog-row-metadata=FULL &>logs/database &
             """
         );
-        _cluster.Await($"curl -fs -X PUT -d x http://{Gateway}:8888/buckets/events/ready");
         _cluster.Await($"echo mirrored | barnabas produce invoices -b {Gateway}:9092");
         _cluster.Await(
             """

@@ -25,6 +25,9 @@ public sealed class ChartTemplateTests
     [InlineData("apply.topics[0].config.a=9223372036854775807", "/apply/topics/0/config/a")]
     [InlineData("users={admin}", "Remove admin from users")]
     [InlineData("users={barnabas.node}", "/users/0")]
+    [InlineData("users={a_b,a-b}", "would share the Secret kafka-user-a-b")]
+    [InlineData("users={Admin}", "would share the Secret kafka-user-admin")]
+    [InlineData("tiering.restore=true", "needs tiering.enabled")]
     [InlineData("tiering.enabled=true", "Set tiering.bucket")]
     [InlineData("mirrors.a.user=b,mirrors.a.config.topics=c", "Add b to users")]
     public void Invalid_values_are_rejected(string values, string message)
@@ -106,4 +109,19 @@ public sealed class ChartTemplateTests
         );
         Assert.All(["kind: PodMonitor", "- alert:", "grafana_dashboard", "panels"], text => Assert.Contains(text, result.Succeeded().Text));
     }
+
+    [PeerFact(Need.Helm)]
+    public void User_keeps_its_name_and_gets_a_valid_Secret()
+    {
+        var text = Chart.Render("users={Order_service},mirrors.a.user=Order_service,mirrors.a.config.topics=c").Succeeded().Text;
+        Assert.Contains("- name: Order_service", text);
+        Assert.Equal(
+            ["admin", "order-service"],
+            Regex.Matches(text, @"(?<=kafka-user-)[-\w]+").Select(name => name.Value).Distinct().Order()
+        );
+    }
+
+    [PeerFact(Need.Helm)]
+    public void Resources_are_applied_after_a_rollback_and_despite_added_partitions() =>
+        Assert.Matches("(?s)post-rollback.*--allow-drift", Chart.Render("").Text);
 }
