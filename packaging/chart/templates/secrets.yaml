@@ -48,7 +48,6 @@ template:
 {{- $issue := list }}
 {{- $rules := list (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" (list "get") "resourceNames" (list (print $name "-ca"))) }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "verbs" (list "get") "resourceNames" (list $name)) }}
-{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list")) }}
 {{- $guard := print " --unless-running " $name }}
 {{- range $service, $hosts := $certificates }}
 {{- $qualified := print $service "." $.Release.Namespace }}

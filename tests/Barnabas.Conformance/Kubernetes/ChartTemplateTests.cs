@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Barnabas.Shared;
 
@@ -108,6 +109,22 @@ public sealed class ChartTemplateTests
             Chart.Package(folder.At(""))
         );
         Assert.All(["kind: PodMonitor", "- alert:", "grafana_dashboard", "panels"], text => Assert.Contains(text, result.Succeeded().Text));
+    }
+
+    // Kubernetes lets an installer grant only the permissions that it has, so another one would break upgrades.
+    [PeerFact(Need.Helm)]
+    public void Roles_grant_only_the_permissions_of_earlier_releases()
+    {
+        var granted =
+            from match in Regex.Matches(Chart.Render("").Succeeded().Text, "(?m)^rules: (.*)")
+            from rule in JsonNode.Parse(match.Groups[1].Value)!.AsArray()
+            from resource in rule!["resources"]!.AsArray()
+            from verb in rule!["verbs"]!.AsArray()
+            select $"{verb} {resource}";
+        Assert.Equal(
+            ["create secrets", "get secrets", "get statefulsets", "list persistentvolumeclaims", "update secrets"],
+            granted.Distinct().Order()
+        );
     }
 
     [PeerFact(Need.Helm)]

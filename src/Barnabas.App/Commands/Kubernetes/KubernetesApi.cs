@@ -42,6 +42,11 @@ internal sealed class KubernetesApi : IDisposable
 
     private string Secrets => $"api/v1/namespaces/{_namespace}/secrets";
 
+    /// <summary>
+    /// Returns whether a StatefulSet exists and has a ready pod. A tool that ignores hooks creates it before the Secrets of its pods.
+    /// </summary>
+    public static bool HasReadyPod(JsonNode? statefulSet) => (int?)statefulSet?["status"]?["readyReplicas"] > 0;
+
     /// <summary>Returns a StatefulSet, or null if it does not exist.</summary>
     public Task<JsonNode?> FindStatefulSetAsync(string name) =>
         SendAsync(HttpMethod.Get, $"apis/apps/v1/namespaces/{_namespace}/statefulsets/{Uri.EscapeDataString(name)}");
@@ -57,11 +62,11 @@ internal sealed class KubernetesApi : IDisposable
     /// <summary>Returns a Secret, which may not exist yet.</summary>
     /// <param name="name">The name of the Secret.</param>
     /// <param name="statefulSet">A StatefulSet whose running pods would reject pods with a new Secret, or null.</param>
-    /// <exception cref="InvalidDataException">A pod of that StatefulSet has started, but the Secret does not exist.</exception>
+    /// <exception cref="InvalidDataException">A pod of that StatefulSet is ready, but the Secret does not exist.</exception>
     public async Task<Secret> GetSecretAsync(string name, string? statefulSet = null)
     {
         var stored = await SendAsync(HttpMethod.Get, $"{Secrets}/{Uri.EscapeDataString(name)}").ConfigureAwait(false);
-        if (stored is null && statefulSet is not null && await HasStartedAsync(statefulSet).ConfigureAwait(false))
+        if (stored is null && statefulSet is not null && HasReadyPod(await FindStatefulSetAsync(statefulSet).ConfigureAwait(false)))
         {
             throw new InvalidDataException(
                 $"the Secret {name} is missing, and the running nodes would not accept a new one; "
@@ -80,19 +85,6 @@ internal sealed class KubernetesApi : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
-
-    // A tool that ignores hooks creates the StatefulSet first. Its pods are then pending, because they cannot mount the Secrets.
-    private async Task<bool> HasStartedAsync(string statefulSet)
-    {
-        if (await FindStatefulSetAsync(statefulSet).ConfigureAwait(false) is null)
-        {
-            return false;
-        }
-
-        var path = $"api/v1/namespaces/{_namespace}/pods?labelSelector={Uri.EscapeDataString($"barnabas/node-of={statefulSet}")}";
-        var pods = await SendAsync(HttpMethod.Get, path).ConfigureAwait(false);
-        return pods!["items"]!.AsArray().Any(pod => (string?)pod!["status"]?["phase"] != "Pending");
-    }
 
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body = null)
     {

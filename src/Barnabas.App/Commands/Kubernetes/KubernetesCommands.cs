@@ -19,7 +19,7 @@ internal static class KubernetesCommands
     public static Option<string?> CreateUnlessRunningOption() =>
         new("--unless-running")
         {
-            Description = "Fail instead of creating a Secret if a pod of this StatefulSet has started",
+            Description = "Fail instead of creating a Secret if a pod of this StatefulSet is ready",
             HelpName = "NAME",
         };
 
