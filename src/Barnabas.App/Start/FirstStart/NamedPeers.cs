@@ -66,6 +66,17 @@ internal static class NamedPeers
     private static string? FindWithoutQuorum(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored)
     {
         var isContainer = inputs.FindVariable(ContainerProfile.HostVariable) is not null;
+
+        // Debezium's image reads these two variables without a prefix.
+        if (
+            isContainer
+            && inputs.FindVariable("ZOOKEEPER_CONNECT") is not null
+            && inputs.FindVariable("BROKER_ID") is { } id and not ("0" or "1")
+        )
+        {
+            return $"ZooKeeper is not supported, and ZOOKEEPER_CONNECT with BROKER_ID={id} describes several brokers";
+        }
+
         var replicated = Array.Find(ReplicaKeys, key => config.LongIfSet(key) > 1);
         if (ignored.Find("zookeeper.connect") is not { } zooKeeper)
         {

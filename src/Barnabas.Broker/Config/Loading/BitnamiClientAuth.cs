@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Security;
+using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Config.Loading;
 
@@ -17,7 +18,10 @@ internal static class BitnamiClientAuth
     public static bool Contains(string variable) =>
         variable.StartsWith(Prefix, StringComparison.Ordinal) && variable.EndsWith(Suffix, StringComparison.Ordinal);
 
-    /// <summary>Sets the key of each TLS listener. A variable never weakens what a key demands.</summary>
+    /// <summary>
+    /// Sets the key of each TLS listener. A variable never weakens what a key demands. It also never stops a node that has data, because
+    /// earlier releases ignored it.
+    /// </summary>
     public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings, ConfigLoader.Diagnostics diagnostics)
     {
         if (!inputs.Environment.Any(each => Contains(each.Key) || KafkaEnvironment.IsBitnami(each.Key)))
@@ -25,11 +29,12 @@ internal static class BitnamiClientAuth
             return;
         }
 
+        var hasData = HasData(settings);
         var listeners = GetTlsListeners(settings);
         foreach (var (name, usesSasl) in listeners)
         {
             var key = ConfigLoader.GetListenerPrefix(name) + Key;
-            var configured = settings.GetValueOrDefault(key) ?? (usesSasl ? null : settings.GetValueOrDefault(Key));
+            var configured = FindMode(settings, name, usesSasl);
             var variable = inputs.FindVariable(GetVariable(name)) is null && !settings.ContainsKey(key) ? Variable : GetVariable(name);
             var origin = ConfigLoader.EnvironmentOriginPrefix + variable;
             if (inputs.FindVariable(variable) is not { } value)
@@ -42,6 +47,12 @@ internal static class BitnamiClientAuth
                     );
                 }
             }
+            else if (hasData && FindObstacle(settings, name, value) is { } obstacle)
+            {
+                diagnostics.Warnings.Add(
+                    $"{origin} has no effect, so listener {name} may accept clients without a certificate: {obstacle}"
+                );
+            }
             else if (Parse(value) is not { } mode)
             {
                 diagnostics.AddError(origin, $"'{value}' is not valid for listener {name}; use required, requested or none");
@@ -49,6 +60,10 @@ internal static class BitnamiClientAuth
             else if (mode > (Parse(configured?.Value) ?? ClientAuthMode.None))
             {
                 settings[key] = new ConfigSetting(key, value.ToLowerInvariant(), origin);
+                if (hasData && mode == ClientAuthMode.Required)
+                {
+                    DisableBlockedServices(settings, origin, diagnostics.Warnings);
+                }
             }
         }
 
@@ -60,6 +75,52 @@ internal static class BitnamiClientAuth
             }
         }
     }
+
+    private static bool HasData(Dictionary<string, ConfigSetting> settings) =>
+        GetItems(settings, settings.ContainsKey("log.dirs") ? "log.dirs" : "log.dir")
+            .Concat(GetItems(settings, "metadata.log.dir"))
+            .Any(directory => File.Exists(Path.Join(directory, MetaProperties.FileName)));
+
+    private static string? FindObstacle(Dictionary<string, ConfigSetting> settings, string listener, string value)
+    {
+        return Parse(value) switch
+        {
+            null => $"replace '{value}' by required, requested or none",
+            not ClientAuthMode.None when !IsSet("ssl.truststore.location") && !IsSet("ssl.truststore.certificates") =>
+                "set ssl.truststore.location",
+            _ => null,
+        };
+
+        bool IsSet(string key) => GetItems(settings, ConfigLoader.GetListenerPrefix(listener) + key).Concat(GetItems(settings, key)).Any();
+    }
+
+    // A web service cannot verify client certificates, so it would bypass the variable.
+    private static void DisableBlockedServices(Dictionary<string, ConfigSetting> settings, string origin, List<string> warnings)
+    {
+        var unusable = GetTlsListeners(settings)
+            .Where(listener => Parse(FindMode(settings, listener.Name, listener.UsesSasl)?.Value) == ClientAuthMode.Required)
+            .Select(listener => listener.Name)
+            .Concat(GetItems(settings, "controller.listener.names"))
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var service in WebService.All)
+        {
+            var candidates = GetItems(settings, settings.ContainsKey(service.ListenerKey) ? service.ListenerKey : "listeners");
+            if (
+                GetItems(settings, service.ListenKey) is [not WebService.Off]
+                && candidates.All(each => unusable.Contains(each.Split(':')[0]))
+            )
+            {
+                settings[service.ListenKey] = new ConfigSetting(service.ListenKey, WebService.Off, origin);
+                warnings.Add($"{origin}: the {service.Name} is off; give it a listener that does not require client certificates");
+            }
+        }
+    }
+
+    private static ConfigSetting? FindMode(Dictionary<string, ConfigSetting> settings, string listener, bool usesSasl) =>
+        settings.GetValueOrDefault(ConfigLoader.GetListenerPrefix(listener) + Key) ?? (usesSasl ? null : settings.GetValueOrDefault(Key));
+
+    private static string[] GetItems(Dictionary<string, ConfigSetting> settings, string key) =>
+        ConfigRules.Items(settings.GetValueOrDefault(key)?.Value ?? "");
 
     private static string GetVariable(string listener) => Prefix + listener.Replace('-', '_') + Suffix;
 
@@ -84,8 +145,6 @@ internal static class BitnamiClientAuth
         ];
 
         IEnumerable<string[]> Split(string key) =>
-            ConfigRules
-                .Items(settings.GetValueOrDefault(key)?.Value ?? "")
-                .Select(item => item.ToUpperInvariant().Split(':', StringSplitOptions.TrimEntries));
+            GetItems(settings, key).Select(item => item.ToUpperInvariant().Split(':', StringSplitOptions.TrimEntries));
     }
 }

@@ -30,34 +30,59 @@ internal static class ContainerVolumes
             return;
         }
 
-        var found = Conventions.SelectMany(each => FindData(each.Volume).Concat(FindData(each.Data))).Distinct().ToList();
+        if (Select(OwnDirectory, Conventions, Mount.Find, warnings) is { } directory)
+        {
+            settings[Key] = new ConfigSetting(Key, directory, "the volumes of the container");
+        }
+    }
+
+    /// <summary>Returns the directory that replaces the image's own, or null.</summary>
+    /// <exception cref="StartupException">Several directories qualify.</exception>
+    internal static string? Select(
+        string own,
+        (string Volume, string Data)[] conventions,
+        Func<string, Mount?> findMount,
+        List<string> warnings
+    )
+    {
+        var found = conventions.SelectMany(each => FindData(each.Volume).Concat(FindData(each.Data))).Distinct().ToList();
         if (found.Count == 0)
         {
             found.AddRange(
-                from each in Conventions
-                where Mount.Find(each.Data) is { IsWritable: true } mount && Mount.IsWithin(mount.Target, each.Volume)
+                from each in conventions
+                where findMount(each.Data) is { IsWritable: true } mount && Mount.IsWithin(mount.Target, each.Volume)
                 select each.Data
             );
         }
 
         if (found is not [var first, ..])
         {
-            return;
+            return null;
         }
 
-        if (FindData(OwnDirectory).Any())
+        own = Path.GetFullPath(own);
+        if (FindData(own).Any())
         {
             warnings.Add(
-                $"{first} is not used, because {Path.GetFullPath(OwnDirectory)} has data. Unless that is a named volume, a new container "
-                    + $"loses the data; stop this one, and move its files to {first}"
+                $"{first} is not used, because {own} has data. Unless that is a named volume, a new container loses the data; "
+                    + (
+                        IsFormatted(first)
+                            ? "both directories have data, so select one with KAFKA_LOG_DIRS, and do not merge them"
+                            : $"stop this one, and move its files to {first}"
+                    )
             );
-            return;
+            return null;
         }
 
-        settings[Key] =
-            found.Count == 1
-                ? new ConfigSetting(Key, first, "the volumes of the container")
-                : throw new StartupException($"each of {string.Join(", ", found)} could be the data directory; set KAFKA_LOG_DIRS");
+        // The other mount may then hold scripts or certificates, and several nodes may share it.
+        if (!IsFormatted(first) && findMount(own) is { IsNamedVolume: true })
+        {
+            return null;
+        }
+
+        return found.Count == 1
+            ? first
+            : throw new StartupException($"each of {string.Join(", ", found)} could be the data directory; set KAFKA_LOG_DIRS");
     }
 
     // Some images add a subdirectory with the host name or the node ID.

@@ -22,6 +22,7 @@ public sealed class FirstStartTests : IDisposable
     [InlineData($"KAFKA_CFG_ZOOKEEPER_CONNECT=a:2181,b:2181/kafka {OneReplica}", "controller.quorum.voters (ID@")]
     [InlineData("KAFKA_ZOOKEEPER_CONNECT=localhost:2181 KAFKA_DEFAULT_REPLICATION_FACTOR=3", "factor=3 describes several brokers")]
     [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data KAFKA_MIN_INSYNC_REPLICAS=2", "needs several brokers")]
+    [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data BROKER_ID=2 ZOOKEEPER_CONNECT=a:2181", "BROKER_ID=2 describes")]
     [InlineData("KAFKA_CONTROLLER_QUORUM_VOTER=1@a:9093,2@b:9093", "lists several controllers")]
     [InlineData("KAFKA_INITIAL_CONTROLLERS=1@a:9093:x,2@b:9093:y", "lists several controllers")]
     [InlineData($"{Servers}=127.0.0.2:9093,127.0.0.3:9093", "lists several hosts")]

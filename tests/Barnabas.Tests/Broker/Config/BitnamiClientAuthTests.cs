@@ -1,6 +1,7 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;
 
@@ -35,6 +36,24 @@ public sealed class BitnamiClientAuthTests
     {
         Load("KAFKA_TLS_CLIENT_AUTH=");
         Assert.Contains("listener SSL accepts clients without a certificate", string.Concat(_warnings));
+    }
+
+    [Theory]
+    [InlineData("false", ClientAuthMode.None, "without a certificate: replace 'false'")]
+    [InlineData("required", ClientAuthMode.None, "without a certificate: set ssl.truststore.location")]
+    [InlineData("required KAFKA_LISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION=ca.pem", ClientAuthMode.Required, "listener OUTSIDE may accept")]
+    [InlineData(
+        "required KAFKA_SSL_TRUSTSTORE_LOCATION=ca.pem " + "KAFKA_BARNABAS_CONSOLE_LISTEN=0 KAFKA_BARNABAS_CONSOLE_LISTENER_NAME=SSL",
+        ClientAuthMode.Required,
+        "console is off"
+    )]
+    public void Variable_does_not_stop_a_node_with_data(string value, ClientAuthMode mode, string warning)
+    {
+        using var folder = new TempFolder();
+        File.WriteAllText(folder.At("meta.properties"), "");
+        var config = Load($"KAFKA_LOG_DIRS={folder.Path} KAFKA_TLS_CLIENT_AUTH={value}");
+        Assert.Equal(mode, ClientCertificates.GetMode(config, "SSL", config.Listeners[0].Protocol));
+        Assert.Contains(warning, string.Concat(_warnings));
     }
 
     private BrokerConfig Load(string variables) =>

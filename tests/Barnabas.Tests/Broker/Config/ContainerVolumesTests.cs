@@ -1,0 +1,41 @@
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.Broker.Config;
+
+public sealed class ContainerVolumesTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+    private readonly List<string> _warnings = [];
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Named_volume_is_replaced_only_by_a_directory_with_data()
+    {
+        Assert.Equal(_folder.At("other"), Select(new string('a', 64)));
+        Assert.Null(Select("kafka1"));
+        Format("other");
+        Assert.Equal(_folder.At("other"), Select("kafka1"));
+    }
+
+    [Fact]
+    public void Warning_does_not_advise_to_overwrite_data()
+    {
+        Format("own");
+        Format("other");
+        Assert.Null(Select("kafka1"));
+        Assert.DoesNotContain("move its files", Assert.Single(_warnings));
+    }
+
+    private void Format(string name) =>
+        File.WriteAllText(Path.Join(Directory.CreateDirectory(_folder.At(name)).FullName, "meta.properties"), "");
+
+    private string? Select(string volume) =>
+        ContainerVolumes.Select(
+            _folder.At("own"),
+            [(_folder.At("other"), _folder.At("other"))],
+            path => new Mount($"/var/lib/docker/volumes/{volume}/_data", path, IsWritable: true),
+            _warnings
+        );
+}
