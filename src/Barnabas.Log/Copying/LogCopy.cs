@@ -113,8 +113,10 @@ public sealed class LogCopy : IDisposable
         try
         {
             _prefix = null;
+
+            // The copy would take lost segments for uploaded ones, and would have no markers that prove the loss.
             var isRead =
-                _log.LogEndOffset < source.LocalLogStartOffset
+                _log.LogEndOffset < source.LocalLogStartOffset && source.Segments[0].MissingBefore is null
                     ? (_prefix = RemotePrefix.TryRead(source)) is not null
                     : ReadChunk(source, ref error);
             return isRead && !source.Generation.HasEnded;

@@ -292,6 +292,21 @@ public sealed class LogCopyTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Tiered_log_without_its_oldest_segment_is_not_copied()
+    {
+        _source.Config = _target.Config = Config with { Tiering = new() };
+        _source.Log.MarkSegments();
+        AppendMany(_source, 20, epoch: 0);
+        _source.Log.Close();
+        File.Delete(_source.GetPath(0, ".log"));
+        var view = _source.Open(clean: true, recoveryPoint: 20, highWatermark: 20).Log.View;
+
+        using var copy = new LogCopy(_target.Log, view);
+        Assert.False(copy.Read(view, out var error));
+        Assert.Equal(ErrorCode.KafkaStorageError, error);
+    }
+
     private static void AppendMany(LogFixture log, int count, int epoch)
     {
         for (var i = 0; i < count; i++)
