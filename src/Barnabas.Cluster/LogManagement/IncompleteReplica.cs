@@ -46,7 +46,10 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
         var partition = replicas.Image.Topics.Find(replica.TopicId)!.Partitions[replica.Partition.Partition];
         if (replica.Log.Missing != _missing)
         {
-            dependencies.Report($"{replica.Partition} continues without {_missing}, because its peers do not store them either");
+            dependencies.Report(
+                $"{replica.Partition} continues without {_missing}, because no replica can serve them. "
+                    + "If they are needed, look for them in the partition's stray directories on the other brokers"
+            );
             replica.Shard.Loop.Post(new ActionTask(Reopen));
             return;
         }
@@ -98,9 +101,11 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private void CopyAgain()
     {
-        if (Directory.Health.FreeSpace.Has(replica.View.SizeBytes + _missing!.SizeBytes))
+        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + _missing!.SizeBytes);
+        if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
             replicas.Recreate(replica);
+            ReserveSpace(directory, sizeBytes);
         }
         else if (!_hasReportedSpace)
         {
@@ -110,6 +115,25 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
                     + $"Free some space, or delete the records before offset {_missing.NextOffset} with 'barnabas topic trim'"
             );
         }
+    }
+
+    // Replicas often lose segments together, and each would otherwise count on the same free space.
+    private void ReserveSpace(ReplicaDirectory directory, long sizeBytes)
+    {
+        var index = replica.Partition.Partition;
+        var partition = replicas.Image.Topics.Find(replica.TopicId)?.Find(index);
+        if (partition is null || !partition.Replicas.Contains(NodeId) || partition.Isr.Contains(NodeId))
+        {
+            return;
+        }
+
+        var pendingBytes = Math.Max(0, sizeBytes - (replicas.Table.Find(replica.TopicId, index)?.View.SizeBytes ?? 0));
+        directory.PendingCopyBytes += pendingBytes;
+        new LoopTimer(dependencies.Loop, () =>
+        {
+            directory.PendingCopyBytes -= pendingBytes;
+            ReserveSpace(directory, sizeBytes);
+        }).Set(CheckMs);
     }
 
     // Runs on the shard.

@@ -7,8 +7,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// A log directory of a running broker: its files, its health, and the shards dedicated to its replicas. Immutable except for the partition
-/// count and the unopened partitions, which are owned by <see cref="LocalReplicas"/>.
+/// A log directory of a running broker: its files, its health, and the shards dedicated to its replicas. Immutable except for the counters
+/// and the unopened partitions, which are owned by <see cref="LocalReplicas"/>.
 /// </summary>
 public sealed class ReplicaDirectory(LogDirectory files, DirectoryHealth health, ShardSet shards)
 {
@@ -35,4 +35,7 @@ public sealed class ReplicaDirectory(LogDirectory files, DirectoryHealth health,
     /// The number of partitions stored in or moving to this directory. A new partition goes to the directory with the fewest.
     /// </summary>
     internal int PartitionCount { get; set; }
+
+    /// <summary>The bytes that the new copies of incomplete replicas have yet to write.</summary>
+    internal long PendingCopyBytes { get; set; }
 }

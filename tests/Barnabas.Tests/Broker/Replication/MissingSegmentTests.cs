@@ -6,6 +6,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Replication;
 
@@ -127,6 +128,39 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Polling.Until(() => Partition.Isr.Length == 2);
     }
 
+    [Fact]
+    public async Task New_copies_together_stay_above_the_disk_reserve()
+    {
+        await StartAsync();
+        _topic = "u";
+        CreateTopic("delete", minIsr: 2);
+        await ProduceAsync();
+        await _leader.Stop();
+        Damage(_leader, 0);
+        _topic = "t";
+        Damage(_leader, 0);
+
+        // Each copy needs about 4,200 bytes.
+        var spareBytes = 6000;
+        LimitSpace(() => spareBytes - (4200 * CountStrays()));
+        await _leader.Start();
+        Polling.Until(() => CountStrays() >= (_leader.Log.Contains("has no space", StringComparison.Ordinal) ? 1 : 2));
+        Assert.Equal(1, CountStrays());
+
+        spareBytes = 10_000;
+        Polling.Until(() => CountStrays() == 2);
+        AssertReplicas(All);
+
+        int CountStrays() => Directory.GetDirectories(_leader.Data, "*-stray").Length;
+    }
+
+    private void LimitSpace(Func<long> getSpareBytes)
+    {
+        const long ReserveBytes = 10_000_000;
+        _leader.Settings.Add($"barnabas.disk.reserve.bytes={ReserveBytes}");
+        _leader.Disk = new FaultyDisk(_leader.Disk) { Free = _ => ReserveBytes + getSpareBytes() };
+    }
+
     private string[] GetFiles(TestNode node, string pattern) => [.. Directory.GetFiles(node.At($"data/{_topic}-0"), pattern).Order()];
 
     private void Damage(TestNode node, int segment, int keptPercent = 0, bool hasCrashed = false)
@@ -176,10 +210,15 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     private async Task StartAsync(string policy = "delete", int minIsr = 2)
     {
         await CreateAsync(policy, minIsr);
+        await ProduceAsync();
+    }
+
+    private async Task ProduceAsync()
+    {
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = Address, LingerMs = 0 });
         foreach (var value in All.Split(' '))
         {
-            await producer.SendAsync(new ProduceRecord<string, string>("t", value, value.PadRight(400)));
+            await producer.SendAsync(new ProduceRecord<string, string>(_topic, value, value.PadRight(400)));
         }
     }
 
@@ -194,6 +233,11 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         _nodes.Push(_controller);
         await _controller.Start();
         (_follower, _leader) = (await JoinAsync(2), await JoinAsync(3));
+        CreateTopic(policy, minIsr);
+    }
+
+    private void CreateTopic(string policy, int minIsr)
+    {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
             Name = _topic,
