@@ -75,6 +75,9 @@ public sealed class LogView
     /// <summary>Whether some records of the log exist only in tiered storage.</summary>
     public bool HasRemotePrefix => _isTiered && LogStartOffset < FirstSegmentOffset;
 
+    /// <summary>Whether the log has <see cref="PartitionLog.Missing"/> records.</summary>
+    public bool HasMissingRecords => Array.Exists(Segments, segment => segment.MissingBefore is not null);
+
     /// <summary>The offset of the next record.</summary>
     public long LogEndOffset { get; }
 

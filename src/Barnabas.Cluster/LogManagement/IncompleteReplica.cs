@@ -16,7 +16,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
     private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "it is being opened again");
 
     private readonly MissingRange? _missing = replica.Log.Missing;
-    private bool _hasResigned;
+    private int? _resignedEpoch;
     private bool _hasReportedSpace;
 
     private int NodeId => dependencies.NodeId;
@@ -77,9 +77,9 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private void Resign(PartitionImage partition)
     {
-        if (!_hasResigned)
+        if (_resignedEpoch != partition.LeaderEpoch)
         {
-            _hasResigned = true;
+            _resignedEpoch = partition.LeaderEpoch;
             replicas.Assignments.AddOffline(
                 replica.TopicId,
                 replica.Partition.Partition,
@@ -92,9 +92,9 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
     // The other replicas have failed meanwhile, and this one still has the latest records.
     private void WithdrawResignation(PartitionImage partition)
     {
-        if (_hasResigned && partition.GetDirectory(NodeId) == DirectoryIds.Outdated)
+        if (_resignedEpoch is not null && partition.GetDirectory(NodeId) == DirectoryIds.Outdated)
         {
-            _hasResigned = false;
+            _resignedEpoch = null;
             replicas.Assignments.Add(replica, Directory, DirectoryIds.Outdated);
         }
     }

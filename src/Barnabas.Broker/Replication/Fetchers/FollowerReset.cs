@@ -66,13 +66,21 @@ internal sealed class FollowerReset(
                                 && segment.EndOffset > Math.Max(logStartOffset, followed.Requested.EndOffset)
                             )
                             .OrderBy(segment => (segment.EndOffset < offset, Math.Abs(segment.EndOffset - offset)));
-                        FindInLeaderHistory([.. candidates], segment =>
-                            tiered.LoadPrefix(segment, logStartOffset, (prefix, failure) =>
-                                Continue(failure, () => Apply(prefix!.StartOffset, prefix))
-                            )
-                        );
+                        FindInLeaderHistory([.. candidates], segment => StartAfter(tiered, segment, logStartOffset));
                     }))
         );
+    }
+
+    private void StartAfter(TieredReplica tiered, RemoteSegment segment, long logStartOffset)
+    {
+        if (Replica.View.HasMissingRecords)
+        {
+            // An incomplete log only needs the end of the uploads. It deletes nothing, so its newer records need no remote copies.
+            Continue(null, () => Apply(logStartOffset, RemotePrefix.CreateEmpty(segment.EndOffset)));
+            return;
+        }
+
+        tiered.LoadPrefix(segment, logStartOffset, (prefix, failure) => Continue(failure, () => Apply(prefix!.StartOffset, prefix)));
     }
 
     // After an unclean election, the metadata also lists segments with records that the leader does not have.

@@ -18,6 +18,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
 
     private readonly int _port = Ports.Take();
     private readonly Stack<TestNode> _nodes = [];
+    private readonly TempFolder _store = new();
+    private string[] _settings = [];
     private string _topic = "t";
     private TestNode _controller = null!,
         _follower = null!,
@@ -33,6 +35,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         {
             await node.DisposeAsync();
         }
+
+        _store.Dispose();
     }
 
     [Theory]
@@ -154,6 +158,54 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         int CountStrays() => Directory.GetDirectories(_leader.Data, "*-stray").Length;
     }
 
+    [Fact]
+    public async Task Incomplete_replica_resigns_again_after_an_unclean_election()
+    {
+        await StartAsync(minIsr: 1);
+        await StopBothAsync();
+        Damage(_leader, 4);
+        LimitSpace(() => 1000);
+        await StartBothAsync();
+        Polling.Until(() => Partition.Leader == 2);
+
+        // The next change of the topic makes the broker report its directory again.
+        SetTopic("retention.ms", "-1");
+        Polling.Until(() => Partition.GetDirectory(3) != DirectoryIds.Outdated);
+        await _follower.Stop();
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
+        await admin.Replicas.ElectUncleanLeadersAsync([new("t", 0)]);
+        Polling.Until(() => Partition.Leader == 3);
+
+        await _follower.Start();
+        Polling.Until(() => Partition.Leader == 2);
+    }
+
+    [Theory, InlineData(0, 0), InlineData(4, 1)]
+    public async Task Follower_rejoins_if_its_missing_records_are_only_in_tiered_storage(int segment, int strayCount)
+    {
+        _settings =
+        [
+            "remote.log.storage.system.enable=true",
+            $"rsm.config.storage.root={_store.Path}",
+            "remote.log.manager.task.interval.ms=100",
+            "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+        ];
+        await StartAsync(minIsr: 1);
+        SetTopic("remote.storage.enable", "true");
+        Polling.Until(() => Directory.GetFiles(_store.Path, "*.log", SearchOption.AllDirectories).Length >= 4);
+        await _leader.Stop();
+        Damage(_leader, segment);
+        SetTopic("local.retention.bytes", "1");
+        Polling.Until(() => _follower.Replicas.Find("t", 0)!.View.FirstSegmentOffset == 8);
+
+        await _leader.Start();
+        Polling.Until(() => Partition.Isr.Length == 2);
+        Assert.Equal(0, _leader.Replicas.Find("t", 0)!.View.LogStartOffset);
+        Assert.Equal(strayCount, Directory.GetDirectories(_leader.Data, "*-stray").Length);
+    }
+
+    private void SetTopic(string key, string value) => _controller.Set(2, _topic, key, value, waitsForReplicas: false);
+
     private void LimitSpace(Func<long> getSpareBytes)
     {
         const long ReserveBytes = 10_000_000;
@@ -230,6 +282,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
             "offsets.topic.num.partitions=1"
         );
         _controller.OpensController = true;
+        _controller.Settings.AddRange(_settings);
         _nodes.Push(_controller);
         await _controller.Start();
         (_follower, _leader) = (await JoinAsync(2), await JoinAsync(3));
@@ -272,6 +325,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
             "replica.fetch.wait.max.ms=50",
             "broker.heartbeat.interval.ms=100"
         );
+        node.Settings.AddRange(_settings);
         _nodes.Push(node);
         await node.Start();
         return node;

@@ -285,7 +285,7 @@ public sealed class InheritedCopyTests : RestoredNodes
 
         var folder = follower.At("data/t-0");
         var bytes = Directory.GetFiles(folder, "*.log").Order().SelectMany(File.ReadAllBytes).ToArray();
-        Array.ForEach(Directory.GetFiles(folder, "0*"), File.Delete);
+        Array.ForEach([.. Directory.GetFiles(folder, "0*"), .. Directory.GetFiles(folder, "sealed.*")], File.Delete);
         foreach (var (index, segment) in bytes.Chunk(bytes.Length / 7 * 2).Take(segments).Index())
         {
             File.WriteAllBytes($"{folder}/{index * 2:D20}.log", segment);
