@@ -12,6 +12,8 @@ namespace Barnabas.Shared;
 /// <summary>An HTTP request as it was sent. Owned by its connection.</summary>
 internal sealed record S3Request(string Head, byte[] Body)
 {
+    public const int BlockBytes = 64 << 10;
+
     /// <summary>Returns whether the request has this method, and a URL that contains the text.</summary>
     public bool Is(string method, string text = "") => Head.Split(' ') is var words && words[0] == method && words[1].Contains(text);
 
@@ -32,7 +34,7 @@ internal sealed record S3Request(string Head, byte[] Body)
         return [.. Encoding.Latin1.GetBytes(head), .. body];
     }
 
-    public static S3Request Read(Stream stream)
+    public static S3Request Read(Stream stream, Action? onBlock)
     {
         var head = ReadThrough(stream, "\r\n\r\n");
         if (head.Contains("100-continue"))
@@ -40,7 +42,7 @@ internal sealed record S3Request(string Head, byte[] Body)
             stream.Write("HTTP/1.1 100 Continue\r\n\r\n"u8);
         }
 
-        return new(head, ReadBody(stream, head));
+        return new(head, ReadBody(stream, head, onBlock));
     }
 
     private static string ReadThrough(Stream stream, string end)
@@ -54,10 +56,15 @@ internal sealed record S3Request(string Head, byte[] Body)
         return text.ToString();
     }
 
-    private static byte[] ReadBody(Stream stream, string head)
+    private static byte[] ReadBody(Stream stream, string head, Action? onBlock = null)
     {
         var body = new byte[head.Split("Content-Length: ") is [_, var rest] ? int.Parse(rest.Split('\r')[0]) : 0];
-        stream.ReadExactly(body);
+        for (var position = 0; position < body.Length; position += BlockBytes)
+        {
+            stream.ReadExactly(body, position, Math.Min(BlockBytes, body.Length - position));
+            onBlock?.Invoke();
+        }
+
         return body;
     }
 }
@@ -73,6 +80,7 @@ internal sealed class S3Proxy : IDisposable
     {
         _ = S3Server.Port;
         _certificate = certificate;
+        _listener.Server.ReceiveBufferSize = 4 * S3Request.BlockBytes;
         _listener.Start();
         Endpoint = $"{(certificate is null ? "http://127.0.0.1" : "https://localhost")}:{((IPEndPoint)_listener.LocalEndpoint).Port}";
         _ = AcceptAsync();
@@ -84,6 +92,9 @@ internal sealed class S3Proxy : IDisposable
 
     /// <summary>Returns the response, or null for that of the server. After an incomplete response, the connection hangs.</summary>
     public Func<S3Request, byte[]?>? Respond { get; set; }
+
+    /// <summary>Runs after each 64 KiB in either direction, to limit the bandwidth.</summary>
+    public Action? OnBlock { get; set; }
 
     public static byte[] CreateResponse(int status, string body, string headers = "") =>
         Encoding.ASCII.GetBytes($"HTTP/1.1 {status} Status\r\nConnection: close\r\n{headers}Content-Length: {body.Length}\r\n\r\n{body}");
@@ -107,9 +118,14 @@ internal sealed class S3Proxy : IDisposable
         try
         {
             (stream as SslStream)?.AuthenticateAsServer(_certificate!);
-            var request = S3Request.Read(stream);
+            var request = S3Request.Read(stream, OnBlock);
             Requests.Enqueue(request);
-            stream.Write(Respond?.Invoke(request) ?? request.Forward());
+            foreach (var block in (Respond?.Invoke(request) ?? request.Forward()).Chunk(S3Request.BlockBytes))
+            {
+                stream.Write(block);
+                OnBlock?.Invoke();
+            }
+
             stream.CopyTo(Stream.Null);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException)

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Barnabas.Compare.Load;
 
 /// <summary>Sends HTTP requests to processes of the benchmark. Thread-safe.</summary>
@@ -12,5 +14,14 @@ internal static class Http
         using var response = Client.Send(request);
         using var reader = new StreamReader(response.EnsureSuccessStatusCode().Content.ReadAsStream());
         return reader.ReadToEnd();
+    }
+
+    /// <summary>Returns the value of a metric without labels.</summary>
+    public static double ReadMetric(int port, string name)
+    {
+        var line = Array.Find(Send(port, "metrics").Split('\n'), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
+        return line is null
+            ? throw new NotSupportedException($"this version of Barnabas lacks the metric {name}.")
+            : double.Parse(line[name.Length..], CultureInfo.InvariantCulture);
     }
 }

@@ -22,6 +22,7 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric P99Meanwhile = new("p99_meanwhile_ms", "Produce p99 meanwhile", " ms");
     public static readonly Metric DisturbedP99 = new("catch_up_p99_ms", "p99 during the catch-up", " ms");
     public static readonly Metric Slowdown = new("p99_factor", "p99 relative to before", "×");
+    public static readonly Metric DownloadFactor = new("download_factor", "Downloaded relative to delivered", "×");
     public static readonly Metric Cached = new("cached_percent", "Share left in the page cache", "%");
     public static readonly Metric Start = new("start_ms", "Time to the first response", " ms");
     public static readonly Metric Creation = new("partitions_per_s", "Partitions created per second", "", IsHigherBetter: true);

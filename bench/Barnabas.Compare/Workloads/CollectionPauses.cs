@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Barnabas.Compare.Workloads;
 
 /// <summary>
@@ -23,24 +21,16 @@ internal static class CollectionPauses
 
         // The first write to a partition costs more than later ones.
         Loads.Produce(broker, topics, shape, (long)topics.Partitions * shape.ValueBytes);
-        var before = Read(port, "barnabas_gc_pause_seconds_total");
+        var before = Http.ReadMetric(port, "barnabas_gc_pause_seconds_total");
         var usage = Loads.Produce(broker, topics, shape, bytes: long.MaxValue, contender.Seconds);
         var memory = contender.MeasureMemory();
-        var pausedSeconds = Read(port, "barnabas_gc_pause_seconds_total") - before;
+        var pausedSeconds = Http.ReadMetric(port, "barnabas_gc_pause_seconds_total") - before;
         return
         [
             .. usage.Throughput,
             (Metric.PauseShare, 100 * pausedSeconds / usage.CpuSeconds),
-            (Metric.LongestPause, 1000 * Read(port, "barnabas_gc_pause_max_seconds")),
+            (Metric.LongestPause, 1000 * Http.ReadMetric(port, "barnabas_gc_pause_max_seconds")),
             .. memory,
         ];
-    }
-
-    private static double Read(int port, string name)
-    {
-        var line = Array.Find(Http.Send(port, "metrics").Split('\n'), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
-        return line is null
-            ? throw new NotSupportedException($"this version of Barnabas lacks the metric {name}.")
-            : double.Parse(line[name.Length..], CultureInfo.InvariantCulture);
     }
 }

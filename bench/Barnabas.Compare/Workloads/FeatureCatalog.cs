@@ -88,6 +88,12 @@ internal static class FeatureCatalog
                 Preparation = HistoryScenario.PrepareBucket,
                 DiskBytes = 8L << 30,
             },
+            new Scenario("tier-wide", "A slow replay of 96 partitions", Solo, WideReplayScenario.Run)
+            {
+                Preparation = WideReplayScenario.Prepare,
+                IsOnePass = true,
+                DiskBytes = 8L << 30,
+            },
             new Scenario("tier-directory", "History in a directory", Solo, HistoryScenario.DisturbLiveConsumer)
             {
                 Preparation = HistoryScenario.PrepareDirectory,

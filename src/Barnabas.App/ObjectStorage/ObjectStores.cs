@@ -10,6 +10,9 @@ namespace Barnabas.App.ObjectStorage;
 internal static class ObjectStores
 {
     /// <summary>Creates the configured store without contacting it.</summary>
-    public static IObjectStore Create(BrokerConfig config, IDisk disk) =>
-        BucketSettings.Find(config) is { } bucket ? new S3Store(bucket) : DirectoryStore.Create(config, disk);
+    public static IObjectStore Create(BrokerConfig config, IDisk disk) => Create(config, disk, onRetry: null);
+
+    /// <summary>With a callback for its warnings, creates a store that retries for minutes while its bucket is overloaded.</summary>
+    public static IObjectStore Create(BrokerConfig config, IDisk disk, Action<string>? onRetry) =>
+        BucketSettings.Find(config) is { } bucket ? new S3Store(bucket, onRetry) : DirectoryStore.Create(config, disk);
 }

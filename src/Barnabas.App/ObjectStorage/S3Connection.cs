@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Xml;
 using Amazon;
 using Amazon.Runtime;
@@ -11,14 +12,21 @@ using Barnabas.Broker.Config;
 namespace Barnabas.App.ObjectStorage;
 
 /// <summary>Configures the SDK's client, limits the duration of its calls, and translates their failures. Thread-safe.</summary>
-internal sealed class S3Connection(BucketSettings bucket) : IDisposable
+/// <param name="bucket">The settings.</param>
+/// <param name="onRetry">Receives the warnings of a command, whose calls are then retried for minutes.</param>
+internal sealed class S3Connection(BucketSettings bucket, Action<string>? onRetry = null) : IDisposable
 {
     private const int MaxRetries = 2,
-        MaxCauseLength = 400;
+        MaxCauseLength = 400,
+        InitialBackoffMs = 500,
+        MaxBackoffMs = 15_000,
+        MaxOutageMs = 600_000;
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _closing = new();
     private AmazonS3Client? _client;
+    private volatile bool _hasResponded;
+    private bool _hasWarned;
 
     public string Location { get; } = bucket.Endpoint is null ? $"s3://{bucket.Name}" : $"s3://{bucket.Name} at {bucket.Endpoint}";
 
@@ -36,21 +44,43 @@ internal sealed class S3Connection(BucketSettings bucket) : IDisposable
     }
 
     /// <summary>Sends one request, and waits for its response. The action is for errors, as in "read KEY".</summary>
-    public T Call<T>(string action, Func<AmazonS3Client, CancellationToken, Task<T>> send)
+    public T Call<T>(string action, Func<AmazonS3Client, CancellationToken, Task<T>> send) =>
+        Transfer(action, attempts: 1, (client, deadline) => send(client, deadline.Token));
+
+    /// <summary>Like <see cref="Call"/>, for a request that reports its progress, and is repeated after a temporary failure.</summary>
+    public T Transfer<T>(string action, int attempts, Func<AmazonS3Client, ProgressDeadline, Task<T>> send)
     {
-        // The SDK's own timeout does not cover a body that stalls.
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-        deadline.CancelAfter(bucket.TimeoutMs);
-        try
+        var watch = Stopwatch.StartNew();
+        for (var attempt = 1; ; attempt++)
         {
-            return send(Client, deadline.Token).GetAwaiter().GetResult();
-        }
-        catch (Exception e) when (ContainedFailures.CanContain(e))
-        {
-            var cause = deadline.IsCancellationRequested
-                ? $"no complete response within {bucket.TimeoutMs} ms ({BucketSettings.TimeoutKey})"
-                : Describe(e);
-            throw new TieredStorageException($"cannot {action} in {Location}: {cause}");
+            // The SDK's own timeout does not cover a body that stalls. A proxy's buffers hide progress, so repetitions wait longer.
+            var timeoutMs = (int)Math.Min(int.MaxValue, (long)bucket.TimeoutMs << (Math.Min(attempt, attempts) - 1));
+            using var deadline = new ProgressDeadline(timeoutMs, _closing.Token);
+            try
+            {
+                var result = send(Client, deadline).GetAwaiter().GetResult();
+                (_hasResponded, _hasWarned) = (true, false);
+                return result;
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                var cause = deadline.Token.IsCancellationRequested
+                    ? $"no progress within {timeoutMs} ms ({BucketSettings.TimeoutKey})"
+                    : Describe(e);
+                var message = $"cannot {action} in {Location}: {cause}";
+                var mayRetry = onRetry is null ? attempt < attempts : watch.ElapsedMilliseconds < MaxOutageMs;
+                if (!mayRetry || !IsTemporary(e) || _closing.IsCancellationRequested)
+                {
+                    throw new TieredStorageException(message);
+                }
+
+                if (!Interlocked.Exchange(ref _hasWarned, true))
+                {
+                    onRetry?.Invoke($"{message}; retrying for up to {MaxOutageMs / 60_000} minutes");
+                }
+
+                _closing.Token.WaitHandle.WaitOne((int)new RetryBackoff(InitialBackoffMs, MaxBackoffMs).GetDelayMs(attempt - 1));
+            }
         }
     }
 
@@ -78,6 +108,16 @@ internal sealed class S3Connection(BucketSettings bucket) : IDisposable
         };
         return $"HTTP {(int)response.StatusCode} {code}".TrimEnd() + advice;
     }
+
+    // If the server has never responded, a network error probably means a wrong endpoint.
+    private bool IsTemporary(Exception error) =>
+        error switch
+        {
+            AmazonServiceException { StatusCode: not 0 } response => (int)response.StatusCode is 408 or 429 or 500 or 502 or 503 or 504
+                || response.ErrorCode == "RequestTimeout",
+            OperationCanceledException or HttpRequestException or IOException or TimeoutException => _hasResponded,
+            _ => error.InnerException is { } inner && IsTemporary(inner),
+        };
 
     private string Describe(Exception error)
     {

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Amazon.Runtime;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -17,12 +18,44 @@ internal sealed class S3HttpClients : HttpClientFactory
         new(
             new RedirectGuard
             {
-                InnerHandler = new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = ConnectionLifetime },
+                InnerHandler = new SocketsHttpHandler
+                {
+                    AllowAutoRedirect = false,
+                    PooledConnectionLifetime = ConnectionLifetime,
+                    ConnectCallback = OperatingSystem.IsLinux() ? ConnectAsync : null,
+                },
             }
         )
         {
             Timeout = Timeout.InfiniteTimeSpan,
         };
+
+    // Megabytes in the socket's send buffer would hide the progress of an upload on a slow link.
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        const int TcpNotSentLowWatermark = 25,
+            MaxUnsentBytes = 128 << 10;
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpNotSentLowWatermark, BitConverter.GetBytes(MaxUnsentBytes));
+        }
+        catch (SocketException)
+        {
+            // Some sandboxes lack the option.
+        }
+
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     private sealed class RedirectGuard : DelegatingHandler
     {

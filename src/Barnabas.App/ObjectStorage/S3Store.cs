@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Http.Headers;
 using Amazon.S3;
@@ -8,11 +9,11 @@ using Barnabas.Broker.Config;
 namespace Barnabas.App.ObjectStorage;
 
 /// <summary>Stores objects in a bucket of Amazon S3 or a compatible server. Thread-safe.</summary>
-internal sealed class S3Store(BucketSettings bucket) : IObjectStore
+internal sealed class S3Store(BucketSettings bucket, Action<string>? onRetry = null) : IObjectStore
 {
     private const int CopyBytes = 64 << 10;
 
-    private readonly S3Connection _connection = new(bucket);
+    private readonly S3Connection _connection = new(bucket, onRetry);
 
     /// <inheritdoc/>
     public string Location => _connection.Location;
@@ -37,19 +38,24 @@ internal sealed class S3Store(BucketSettings bucket) : IObjectStore
                 Key = key,
                 ByteRange = new(position, position + buffer.Length - 1),
             };
-            return _connection.Call($"read {key}", (client, cancellationToken) =>
-                DownloadAsync(client, request, target, cancellationToken)
-            );
+            return _connection.Transfer($"read {key}", attempts: 1, (client, deadline) => DownloadAsync(client, request, target, deadline));
         }
     }
 
     /// <inheritdoc/>
-    public long? FindLength(string key) =>
-        _connection
-            .Call($"find {key}", (client, cancellationToken) =>
-                AllowAsync(HttpStatusCode.NotFound, client.GetObjectMetadataAsync(bucket.Name, key, cancellationToken))
-            )
-            ?.ContentLength;
+    public long? FindLength(string key) => FindMetadata(key)?.ContentLength;
+
+    /// <inheritdoc/>
+    public void VerifyPermanent(string key)
+    {
+        if (FindMetadata(key)?.Expiration is { } expiration)
+        {
+            throw new TieredStorageException(
+                $"a lifecycle rule of {Location} will delete {key} on {expiration.ExpiryDate:yyyy-MM-dd}. "
+                    + "The store has the only copy of old records, so remove that rule, and set retention.ms on the topics instead"
+            );
+        }
+    }
 
     /// <inheritdoc/>
     public void Delete(string key)
@@ -99,17 +105,19 @@ internal sealed class S3Store(BucketSettings bucket) : IObjectStore
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
+    private GetObjectMetadataResponse? FindMetadata(string key) =>
+        _connection.Call($"find {key}", (client, cancellationToken) =>
+            AllowAsync(HttpStatusCode.NotFound, client.GetObjectMetadataAsync(bucket.Name, key, cancellationToken))
+        );
+
     private static async Task<int> DownloadAsync(
         AmazonS3Client client,
         GetObjectRequest request,
         UnmanagedMemoryStream target,
-        CancellationToken cancellationToken
+        ProgressDeadline deadline
     )
     {
-        using var response = await AllowAsync(
-                HttpStatusCode.RequestedRangeNotSatisfiable,
-                client.GetObjectAsync(request, cancellationToken)
-            )
+        using var response = await AllowAsync(HttpStatusCode.RequestedRangeNotSatisfiable, client.GetObjectAsync(request, deadline.Token))
             .ConfigureAwait(false);
         if (response is null)
         {
@@ -122,7 +130,14 @@ internal sealed class S3Store(BucketSettings bucket) : IObjectStore
             throw new TieredStorageException("the server or a proxy has ignored the requested range");
         }
 
-        await response.ResponseStream.CopyToAsync(target, CopyBytes, cancellationToken).ConfigureAwait(false);
+        using var buffer = MemoryPool<byte>.Shared.Rent(CopyBytes);
+        target.Position = 0;
+        while (await response.ResponseStream.ReadAsync(buffer.Memory, deadline.Token).ConfigureAwait(false) is > 0 and var count)
+        {
+            target.Write(buffer.Memory.Span[..count]);
+            deadline.OnTransferred(count);
+        }
+
         return (int)target.Position;
     }
 

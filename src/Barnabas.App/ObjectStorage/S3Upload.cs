@@ -10,7 +10,9 @@ namespace Barnabas.App.ObjectStorage;
 /// <summary>Writes one object, in parts if it is large. The server verifies the MD5 of each request. Owned by the calling thread.</summary>
 internal sealed class S3Upload(S3Connection connection, BucketSettings bucket, string key, IByteSource source, long length)
 {
-    private const int PartBytes = 8 << 20;
+    private const int PartBytes = 8 << 20,
+        MinRepeatedBytes = 1 << 20,
+        Attempts = 3;
     private const string ContentType = "application/octet-stream";
 
     // The shared pool would keep an array for every thread that has run an upload.
@@ -41,16 +43,20 @@ internal sealed class S3Upload(S3Connection connection, BucketSettings bucket, s
 
     private void PutWhole()
     {
-        var request = new PutObjectRequest
-        {
-            BucketName = bucket.Name,
-            Key = key,
-            ContentType = ContentType,
-            UseChunkEncoding = false,
-            DisablePayloadSigning = UsesTls,
-        };
-        (request.InputStream, request.MD5Digest) = ReadPart(0);
-        connection.Call(Action, (client, cancellationToken) => client.PutObjectAsync(request, cancellationToken));
+        var (count, md5) = ReadPart(0);
+        connection.Transfer(Action, count < MinRepeatedBytes ? 1 : Attempts, (client, deadline) => client.PutObjectAsync(
+                new PutObjectRequest
+                {
+                    BucketName = bucket.Name,
+                    Key = key,
+                    ContentType = ContentType,
+                    UseChunkEncoding = false,
+                    DisablePayloadSigning = UsesTls,
+                    InputStream = new Body(_buffer, count, deadline),
+                    MD5Digest = md5,
+                },
+                deadline.Token
+            ));
     }
 
     private void PutParts()
@@ -74,17 +80,21 @@ internal sealed class S3Upload(S3Connection connection, BucketSettings bucket, s
         for (var position = 0L; position < length; position += PartBytes)
         {
             var number = completion.PartETags.Count + 1;
-            var request = new UploadPartRequest
-            {
-                BucketName = bucket.Name,
-                Key = key,
-                UploadId = id,
-                PartNumber = number,
-                UseChunkEncoding = false,
-                DisablePayloadSigning = UsesTls,
-            };
-            (request.InputStream, request.MD5Digest) = ReadPart(position);
-            var response = connection.Call(Action, (client, cancellationToken) => client.UploadPartAsync(request, cancellationToken));
+            var (count, md5) = ReadPart(position);
+            var response = connection.Transfer(Action, Attempts, (client, deadline) => client.UploadPartAsync(
+                    new UploadPartRequest
+                    {
+                        BucketName = bucket.Name,
+                        Key = key,
+                        UploadId = id,
+                        PartNumber = number,
+                        UseChunkEncoding = false,
+                        DisablePayloadSigning = UsesTls,
+                        InputStream = new Body(_buffer, count, deadline),
+                        MD5Digest = md5,
+                    },
+                    deadline.Token
+                ));
             completion.PartETags.Add(new(number, response.ETag));
         }
 
@@ -92,9 +102,20 @@ internal sealed class S3Upload(S3Connection connection, BucketSettings bucket, s
     }
 
     [SuppressMessage("Security", "CA5351", Justification = "MD5 is the only checksum that all S3-compatible servers verify.")]
-    private (MemoryStream Body, string Md5) ReadPart(long position)
+    private (int Count, string Md5) ReadPart(long position)
     {
         var count = source.Read(_buffer.AsSpan(0, (int)Math.Min(PartBytes, length - position)), position);
-        return (new(_buffer, 0, count, writable: false), Convert.ToBase64String(MD5.HashData(_buffer.AsSpan(0, count))));
+        return (count, Convert.ToBase64String(MD5.HashData(_buffer.AsSpan(0, count))));
+    }
+
+    /// <summary>Reports each read as progress. All other reads of a derived memory stream call this method.</summary>
+    private sealed class Body(byte[] bytes, int length, ProgressDeadline deadline) : MemoryStream(bytes, 0, length, writable: false)
+    {
+        public override int Read(byte[] buffer, int offset, int count)
+        {
+            var read = base.Read(buffer, offset, count);
+            deadline.OnTransferred(read);
+            return read;
+        }
     }
 }

@@ -79,7 +79,7 @@ internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependenc
             {
                 TopicId = partition.TopicId,
                 Partition = partition.Partition,
-                CleanedOffset = MirrorLeader.GetTruncationLimit(replica),
+                CleanedOffset = MirrorLeader.GetCleanedOffset(replica),
             };
         return new DescribeStatisticsResponse { Mirrors = [new() { Partitions = [.. reports] }] };
     }

@@ -15,7 +15,6 @@ using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Schedules;
 using Barnabas.Broker.Schemas;
@@ -231,6 +230,8 @@ internal sealed class BrokerStage
                     HasValidSession = () => lifecycle.HasValidSession,
                     Randomness = featureRandom.Split(),
                     Failures = _failures,
+                    BrokerEpoch = () => lifecycle.BrokerEpoch,
+                    OnLeaderRecovered = _replication.IsrProposals.RequestCheck,
                     MemoryBytes = dependencies.MemoryBytes,
                     ChunkBytes = dependencies.LogOverrides.RemoteChunkBytes,
                 }

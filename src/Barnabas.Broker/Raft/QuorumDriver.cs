@@ -391,13 +391,20 @@ public sealed class QuorumDriver
             ),
             Loop.NowWallMs
         );
-        _timers.Update();
-        Post(() => _deadBrokers?.CheckAllBrokers());
-        Post(RepairTopicSettings);
         if (Node.StateLog.Failure is { } failure)
         {
             Fail(failure);
         }
+        else if (LineageChanges.IsNeeded(Node.Controller.StateMachine.Image))
+        {
+            // The timeline must precede the registrations. If the disk is full, the timer repeats the attempt.
+            Node.Controller.Submit(new ControllerOperation<object>(LineageChanges.Decide, (_, _) => { }), Loop.NowWallMs);
+            OnWriteResult(Node.StateLog.Failure);
+        }
+
+        _timers.Update();
+        Post(() => _deadBrokers?.CheckAllBrokers());
+        Post(RepairTopicSettings);
     }
 
     private void RepairTopicSettings() =>

@@ -202,7 +202,12 @@ internal sealed class IsrProposals(
     {
         if (error == ErrorCode.None)
         {
-            _accepted[replica] = proposal.PartitionEpoch;
+            // Nothing would remove the entry of a partition that is not replicated.
+            if (replica.State.ReplicaCount > 1)
+            {
+                _accepted[replica] = proposal.PartitionEpoch;
+            }
+
             return;
         }
 

@@ -7,6 +7,7 @@ using Barnabas.Broker.Features;
 using Barnabas.Broker.Tiering.Backups;
 using Barnabas.Broker.Tiering.Caches;
 using Barnabas.Broker.Tiering.MetadataTopic;
+using Barnabas.Broker.Tiering.Ownership;
 using Barnabas.Broker.Tiering.Stores;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -39,12 +40,14 @@ internal sealed class BrokerTiering : BrokerFeature
     private readonly List<TieringTask> _tasks;
     private readonly DeletedTopicSweep _sweep;
     private readonly LateObjectCleaner _lateObjects;
+    private volatile bool _isStalled;
 
     public BrokerTiering(BrokerContext broker, BrokerTieringDependencies dependencies)
     {
         var keys = new StoreKeys(broker.Config);
-        var guard = new StoreGuard(broker, dependencies, keys);
         var backups = new BackupFolder(dependencies.Store, keys, dependencies.ClusterId);
+        var ownership = new StoreOwnership(broker, dependencies, new(dependencies.Store, keys, dependencies.ClusterId), backups);
+        var guard = new StoreGuard(broker, dependencies, keys, ownership);
         var isBucket = BucketSettings.Find(broker.Config) is not null;
 
         // Downloads from a bucket need the other half.
@@ -73,8 +76,16 @@ internal sealed class BrokerTiering : BrokerFeature
             Cache = _cache,
             VerifyStore = guard.Verify,
             VerifyOwner = guard.VerifyOwner,
+            IsOwner = guard.IsOwner,
+            GetOwnershipVersion = () => ownership.Version,
+            MayLeadWithoutStore = () => guard.HasRecords && (!guard.IsReachable || _isStalled),
+            RecoversLeaders = () => broker.Live.Broker.Boolean("barnabas.tier.leader.recovery.enable"),
+            OnLeaderRecovered = dependencies.OnLeaderRecovered,
+            Warn = message => broker.Log.Warn("tiering", message),
             MarkDirectories = dependencies.Files.Mark,
             Catalogs = backups,
+            Clock = broker.Clock,
+            GetLineage = () => broker.Metadata.Image.Lineage,
             CreateRandomId = CreateRandomId,
             GetTrustedTimeMs = GetTrustedTimeMs,
             HasValidSession = dependencies.HasValidSession,
@@ -87,7 +98,7 @@ internal sealed class BrokerTiering : BrokerFeature
 
         // This also runs on a broker without tiered replicas, because the others wait for its proof of access.
         _storeCheck = new(_loop, _tier, "checking the store", guard.Maintain);
-        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata);
+        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, new(broker, _tier, dependencies.Store, keys));
         _lateObjects = new LateObjectCleaner(_loop, _tier);
         _tasks =
         [
@@ -96,10 +107,16 @@ internal sealed class BrokerTiering : BrokerFeature
             _lateObjects,
             new BackupTask(_loop, _tier, broker, backups),
             new SchemaBackupTask(_loop, _tier, broker, backups, dependencies.Schemas),
+            new GenerationTask(_loop, _tier, broker, new(dependencies.Store, keys, dependencies.ClusterId)),
         ];
         if (_downloads is not null)
         {
             _tasks.Add(new PeriodicJob(_loop, _tier, "maintaining the download cache", _downloads.Maintain));
+            _tasks.Add(
+                new PeriodicJob(_loop, _tier, "checking the lifecycle rules", () =>
+                    dependencies.Store.VerifyPermanent(keys.Owners + dependencies.ClusterId)
+                )
+            );
         }
     }
 
@@ -107,6 +124,9 @@ internal sealed class BrokerTiering : BrokerFeature
 
     /// <inheritdoc cref="TierWorkers.QueuedReads"/>
     public int QueuedReads => _workers.QueuedReads;
+
+    /// <inheritdoc cref="SegmentObjects.DownloadedBytes"/>
+    public long DownloadedBytes => _tier.Objects.DownloadedBytes;
 
     /// <inheritdoc/>
     public override void Start()
@@ -127,7 +147,7 @@ internal sealed class BrokerTiering : BrokerFeature
             _loop.Post(new ActionTask(() => _sweep.OnDeleted(deleted)));
         }
 
-        if (delta.BrokersChanged)
+        if (delta.BrokersChanged || delta.Before.Lineage != delta.After.Lineage)
         {
             _loop.Post(new ActionTask(_storeCheck.Request));
         }
@@ -171,7 +191,8 @@ internal sealed class BrokerTiering : BrokerFeature
     private void ReportStall()
     {
         const string Subject = "accessing the store";
-        if (_workers.HasOverdueJob)
+        _isStalled = _workers.HasOverdueJob;
+        if (_isStalled)
         {
             _tier.Failures.Report(
                 FailureKind.Tiering,

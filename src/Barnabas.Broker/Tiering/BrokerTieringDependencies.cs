@@ -4,6 +4,7 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Schemas;
 using Barnabas.Broker.Writing;
+using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Tiering;
 
@@ -28,6 +29,12 @@ internal sealed record BrokerTieringDependencies
     public required BrokerSchemas Schemas { get; init; }
 
     public required Func<bool> HasValidSession { get; init; }
+
+    /// <summary>Returns the epoch of this process's registration.</summary>
+    public required Func<long> BrokerEpoch { get; init; }
+
+    /// <summary>Reports to the controller that a leader has recovered.</summary>
+    public required Action<Replica> OnLeaderRecovered { get; init; }
 
     public required Randomness Randomness { get; init; }
 

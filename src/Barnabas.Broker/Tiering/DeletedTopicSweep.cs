@@ -13,8 +13,13 @@ namespace Barnabas.Broker.Tiering;
 /// Deletes the remote segments of deleted topics, on the leaders of the metadata topic. A topic that is merely absent may have been lost in
 /// a quorum recovery, so only an observed deletion counts. It is recorded for all segments before the store is needed. Owned by its loop.
 /// </summary>
-internal sealed class DeletedTopicSweep(Loop loop, TieringDependencies tier, BrokerContext broker, RemoteMetadata metadata)
-    : TieringTask(loop, tier, "recording the deletion of topics")
+internal sealed class DeletedTopicSweep(
+    Loop loop,
+    TieringDependencies tier,
+    BrokerContext broker,
+    RemoteMetadata metadata,
+    DeletionDelay delay
+) : TieringTask(loop, tier, "recording the deletion of topics")
 {
     private const int MaxSegmentsPerWrite = 1000,
         MaxRememberedTopics = 10_000;
@@ -23,7 +28,7 @@ internal sealed class DeletedTopicSweep(Loop loop, TieringDependencies tier, Bro
     // Every broker remembers the deletions, because any may become a leader of the metadata topic before they are recorded.
     private readonly Queue<Uuid> _deleted = new();
     private readonly HashSet<Uuid> _unknown = [];
-    private readonly ObjectDeletion _deletion = new(loop, tier);
+    private readonly ObjectDeletion _deletion = new(loop, tier, delay);
     private long _nextWarningUs = long.MinValue;
 
     /// <summary>Returns all deleted topics, because one that is no longer tiered can still have remote segments.</summary>
@@ -113,7 +118,7 @@ internal sealed class DeletedTopicSweep(Loop loop, TieringDependencies tier, Bro
     }
 
     /// <summary>This is a separate task, so that a store that fails or hangs does not leave later deletions only in memory.</summary>
-    private sealed class ObjectDeletion(Loop loop, TieringDependencies tier)
+    private sealed class ObjectDeletion(Loop loop, TieringDependencies tier, DeletionDelay delay)
         : TieringTask(loop, tier, "deleting the segments of deleted topics")
     {
         private List<RemoteSegment[]> _groups = [];
@@ -143,29 +148,25 @@ internal sealed class DeletedTopicSweep(Loop loop, TieringDependencies tier, Bro
                 return;
             }
 
-            var group = _groups[_skipped % _groups.Count];
-            if (_keptTopics.Contains(group[0].Partition.TopicId))
+            List<Uuid> deleted = [.. _groups.Select(group => group[0].Partition.TopicId).Except(_keptTopics)];
+            Run(TierWork.Maintenance, () => delay.SelectExpired(deleted), DeleteNext);
+        }
+
+        private void DeleteNext(HashSet<Uuid> expired)
+        {
+            var due = _groups.FindAll(group => group[0].Partition.TopicId is var id && (expired.Contains(id) || _keptTopics.Contains(id)));
+            if (due is [])
             {
-                FinishDeletion(group, OnDeleted);
+                EndRound();
                 return;
             }
 
-            Tier.Workers.Run(
-                TierWork.Maintenance,
-                0,
-                () =>
-                {
-                    Tier.VerifyOwner();
-                    Tier.Catalogs.DeleteCatalogs(group[0].Partition.TopicId);
-                },
-                Then(() => FinishDeletion(group, OnDeleted))
-            );
-
-            void OnDeleted(RemoteSegments remaining)
+            var next = due[_skipped % due.Count];
+            FinishDeletion(next, _ =>
             {
-                _groups.RemoveAll(other => other[0].Id == group[0].Id);
+                _groups.RemoveAll(other => other[0].Id == next[0].Id);
                 BeginRound();
-            }
+            });
         }
     }
 }

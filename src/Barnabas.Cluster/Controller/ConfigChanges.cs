@@ -154,8 +154,8 @@ public static class ConfigChanges
 
     private static ApiError AddImplicitDeletions(MetadataImage image, ConfigResource resource, List<ConfigChange> changes)
     {
-        // A broker adds the backups to this request, because a Kafka controller would delete them.
-        changes.RemoveAll(change => IsBackup(resource, change));
+        // A broker adds the backups and the lineage to this request, because a Kafka controller would delete them.
+        changes.RemoveAll(change => IsBackup(resource, change) || change.Key == ClusterLineage.Key);
         if (changes.TrueForAll(change => change.Value is not null))
         {
             var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
@@ -262,6 +262,11 @@ public static class ConfigChanges
             if (IsBackup(resource, change))
             {
                 return Invalid($"{change.Key} is the backup of a topic setting. Change the setting on the topic instead.");
+            }
+
+            if (change.Key == ClusterLineage.Key)
+            {
+                return Invalid($"Only the controller changes {change.Key}. Remove it from the request.");
             }
 
             if (change.Kind is < ConfigChangeKind.Set or > ConfigChangeKind.Subtract)

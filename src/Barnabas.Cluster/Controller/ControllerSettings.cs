@@ -66,6 +66,9 @@ public sealed record ControllerSettings
     /// <summary>leader.imbalance.check.interval.seconds, as milliseconds.</summary>
     public long LeaderImbalanceCheckIntervalMs { get; init; } = 300_000;
 
+    /// <summary>The time between two records that advance the <see cref="ClusterLineage"/>.</summary>
+    public long TimelineIntervalMs { get; init; } = 10_000;
+
     /// <summary>Whether this node's disk cannot store two topics whose names differ only in letter case.</summary>
     public bool IgnoresNameCase { get; init; }
 

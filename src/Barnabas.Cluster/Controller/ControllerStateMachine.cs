@@ -33,6 +33,9 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <summary>The wall-clock time of the current decision, in milliseconds.</summary>
     public long NowWallMs { get; internal set; }
 
+    /// <summary>The timeline that this controller has tried to begin since it became active, or null.</summary>
+    public Timeline? Timeline { get; internal set; }
+
     /// <summary>The broker sessions. Empty unless this controller is active.</summary>
     public BrokerSessions Sessions { get; } = new();
 
@@ -51,6 +54,8 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <inheritdoc/>
     public void OnLoaded(long nowMs)
     {
+        Timeline = null;
+
         // The previous leader's heartbeat times are unknown, so every unfenced broker gets a full session.
         foreach (var broker in Image.Brokers.Values)
         {

@@ -142,6 +142,9 @@ internal sealed class ImageBuilder
     {
         switch (record.Message)
         {
+            case ConfigRecord { ResourceType: (sbyte)ConfigKind.Broker, ResourceName: "", Name: ClusterLineage.Key } lineage:
+                _image = _image with { Lineage = ClusterLineage.Parse(lineage.Value) };
+                break;
             case ConfigRecord config:
                 _image = _image with { Configs = ApplyConfig(config) };
                 break;

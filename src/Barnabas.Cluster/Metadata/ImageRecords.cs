@@ -16,6 +16,7 @@ public static class ImageRecords
             .Concat(image.Topics.All.SelectMany(topic => GetTopicRecords(topic, version)))
             .Concat(image.Configs.All.SelectMany(GetConfigRecords))
             .Concat(image.Configs.Backups.All.Select(backup => CreateBackup(backup.TopicId, backup.Key, backup.Value)))
+            .Concat(image.Lineage.Current is null ? [] : [image.Lineage.ToRecord()])
             .Concat(image.Security.Quotas.Select(quota => new MetadataRecord(ClientQuotaRecord.RecordType, 0, quota)))
             .Concat(GetRemainingRecords(image));
     }

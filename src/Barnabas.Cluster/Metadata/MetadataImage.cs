@@ -33,6 +33,9 @@ public sealed record MetadataImage
 
     public SecurityImage Security { get; init; } = SecurityImage.Empty;
 
+    /// <summary>The timelines. Their key is not among the <see cref="Configs"/>, so clients neither see nor replace it.</summary>
+    public ClusterLineage Lineage { get; init; } = ClusterLineage.Empty;
+
     /// <summary>The first producer ID that has not been allocated to a broker.</summary>
     public long NextProducerId { get; init; }
 

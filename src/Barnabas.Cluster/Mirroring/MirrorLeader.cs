@@ -55,7 +55,7 @@ public sealed class MirrorLeader : ReplicaExtension
 
     private PartitionLog Log => _replica.Log;
 
-    private long? UploadedEnd => _replica.Extensions.Find<RemoteLog>() is { } remote ? remote.ImmutableEndOffset : 0;
+    private RemoteLog? Remote => _replica.Extensions.Find<RemoteLog>();
 
     private int Index => _replica.Partition.Partition;
 
@@ -78,10 +78,6 @@ public sealed class MirrorLeader : ReplicaExtension
         var isCompacted = state.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
         return Math.Max(view.FirstDirtyOffset, isCompacted ? Math.Max(view.ActiveSegmentOffset, copiedEnd) : -1);
     }
-
-    /// <summary>Returns the offset below which compaction or tiered storage is known to prevent a truncation, or -1. Thread-safe.</summary>
-    public static long GetTruncationLimit(Replica replica) =>
-        Math.Max(GetCleanedOffset(replica), replica.Extensions.Find<RemoteLog>()?.ImmutableEndOffset ?? -1);
 
     /// <summary>Returns the partition's status, or null unless this node leads it and the topic is read-only. Call on the shard.</summary>
     public DescribeStatisticsResponse.Mirrored? Describe()
@@ -106,7 +102,7 @@ public sealed class MirrorLeader : ReplicaExtension
             LogStartOffset = view.LogStartOffset,
             LogEndOffset = view.LogEndOffset,
             HighWatermark = view.HighWatermark,
-            CleanedOffset = GetTruncationLimit(_replica),
+            CleanedOffset = CleanedOffset,
             IsSettled = IsSettled(settings),
             IsFetching = progress.IsFetching,
             SourceEndOffset = progress.SourceEndOffset,
@@ -271,7 +267,10 @@ public sealed class MirrorLeader : ReplicaExtension
         {
             MirrorState.Mirroring => false,
             MirrorState.Promoting => _replica.State.HasMinIsr,
-            MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index) && _replica.State.HasMinIsr && _progress.Failure is null,
+            MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index)
+                && _replica.State.HasMinIsr
+                && _progress.Failure is null
+                && Remote?.IsTruncationStored != false,
             _ => true,
         };
 
@@ -359,7 +358,10 @@ public sealed class MirrorLeader : ReplicaExtension
             return;
         }
 
-        if (UploadedEnd is null || !_replica.PrepareTruncation())
+        // The new leader epoch begins at the common end, which hides the uploaded records after it.
+        var isRemote = PartitionReader.IsRemote(_replica.View, end);
+        var prefix = isRemote ? Remote?.FindPrefix(end) : null;
+        if ((isRemote && prefix is null) || !_replica.PrepareTruncation())
         {
             (_retryTimer ??= new LoopTimer(_replica.Shard.Loop, Advance)).Set(RetryMs);
             return;
@@ -375,7 +377,15 @@ public sealed class MirrorLeader : ReplicaExtension
 
             // Only a failback removes records, and only from a topic that clients cannot write to.
             Check.That(Settings is { State: MirrorState.Truncating } && _replica.State.IsLeader);
-            Log.TruncateTo(end);
+            if (prefix is null)
+            {
+                Log.TruncateTo(end);
+            }
+            else
+            {
+                Log.RestartAfter(prefix, _replica.Shard.Loop.NowWallMs);
+            }
+
             Check.That(Log.LogEndOffset <= end);
         }
         catch (IOException e)
@@ -396,14 +406,9 @@ public sealed class MirrorLeader : ReplicaExtension
             return $"its log ends at {view.LogEndOffset}";
         }
 
-        if (UploadedEnd > end)
+        if (view.LogStartOffset > end)
         {
-            return $"its records up to offset {UploadedEnd - 1} are in tiered storage";
-        }
-
-        if (view.LocalLogStartOffset > end)
-        {
-            return $"its log starts at {view.LocalLogStartOffset}";
+            return $"its log starts at {view.LogStartOffset}";
         }
 
         if (CleanedOffset > end)
@@ -411,6 +416,8 @@ public sealed class MirrorLeader : ReplicaExtension
             return $"its log may be compacted up to {CleanedOffset}";
         }
 
-        return BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch" : null;
+        return end >= view.LocalLogStartOffset && BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end
+            ? "that offset is inside a batch"
+            : null;
     }
 }

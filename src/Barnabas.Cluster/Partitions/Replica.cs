@@ -45,6 +45,7 @@ public sealed class Replica
     private long _highWatermark;
     private bool _touched;
     private bool _isHandingOver;
+    private volatile bool _isRecovering;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
@@ -98,6 +99,9 @@ public sealed class Replica
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
         Extensions = Extensions.WithConfigured(this);
+        _isRecovering =
+            state.IsLeader
+            && (replaced is null || LeaderTerm.Begins(replaced.State, state) ? Extensions.MustRecover(state) : replaced._isRecovering);
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -115,6 +119,9 @@ public sealed class Replica
 
     /// <summary>The current or latest term of leadership. Any thread may read it after <see cref="State"/>.</summary>
     public LeaderTerm Term { get; private set; }
+
+    /// <summary>Whether this leader serves nothing yet, because an extension is restoring its log. Thread-safe.</summary>
+    public bool IsRecovering => _isRecovering;
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
@@ -185,7 +192,7 @@ public sealed class Replica
             return leaderEpoch < state.LeaderEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.UnknownLeaderEpoch;
         }
 
-        return state.IsLeader ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
+        return state.IsLeader && !_isRecovering ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
     }
 
     /// <summary>
@@ -204,9 +211,11 @@ public sealed class Replica
         if (LeaderTerm.Begins(before, state))
         {
             Term = new LeaderTerm(state.LeaderEpoch, _log.LogEndOffset);
+            _isRecovering = Extensions.MustRecover(state);
         }
 
         Volatile.Write(ref _state, state);
+        _isRecovering &= state.IsLeader;
         _log.Config = state.Config;
         MarkSegmentsIfReplicated();
         if (state.LeaderEpoch != before.LeaderEpoch)
@@ -251,6 +260,19 @@ public sealed class Replica
         if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork || HasInheritedAppends)
         {
             Touch();
+        }
+    }
+
+    /// <summary>Lets a recovering leader serve requests. Call on the shard.</summary>
+    internal void EndRecovery()
+    {
+        PublishStaged();
+        if (_failure is null)
+        {
+            Term = new LeaderTerm(Term.FirstEpoch, _log.LogEndOffset);
+            _isRecovering = false;
+            Extensions.OnStateChanged(_state);
+            WakeReaders();
         }
     }
 
@@ -409,7 +431,14 @@ public sealed class Replica
     public IsrProposal? ProposeIsr()
     {
         Shard.Loop.CheckOwned();
-        return Followers.Propose(_nodeId);
+        if (_isRecovering)
+        {
+            return null;
+        }
+
+        // Every proposal also reports the end of a recovery, which the next leader would otherwise repeat.
+        var hasRecovered = _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_], Config.Tiering: not null } && _failure is null;
+        return Followers.Propose(_nodeId) ?? (hasRecovered ? new(_state.LeaderEpoch, _state.PartitionEpoch, [(_nodeId, -1)]) : null);
     }
 
     /// <summary>Called on the shard when the controller has rejected the proposed ISR.</summary>

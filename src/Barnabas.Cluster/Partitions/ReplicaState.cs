@@ -29,6 +29,9 @@ public sealed record ReplicaState(
     /// </summary>
     public bool HasMinIsr => Isr.Length >= Math.Min(Config.MinInsyncReplicas, ReplicaCount);
 
+    /// <summary>Whether the last election was unclean, and the leader has not reported its recovery to the controller.</summary>
+    public bool IsUncleanlyElected { get; init; }
+
     internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) =>
         new(
             partition.Leader,
@@ -38,5 +41,8 @@ public sealed record ReplicaState(
             partition.Replicas.Length,
             partition.Leader == nodeId,
             config
-        );
+        )
+        {
+            IsUncleanlyElected = partition.IsRecovering,
+        };
 }

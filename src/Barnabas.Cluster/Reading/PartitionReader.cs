@@ -199,10 +199,11 @@ public static class PartitionReader
         return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError, cause);
     }
 
-    /// <summary>Returns whether a read at a remote offset would not be pending on tiered storage. Otherwise, starts the download.</summary>
-    public static bool IsDownloaded(Replica replica, LogView view, long offset, ReadLimit limit) =>
+    /// <summary>Returns how a read at a remote offset would end, and starts the downloads that it may start.</summary>
+    public static ReadResult Probe(Replica replica, LogView view, long offset, ReadLimit limit, RemoteLoad load) =>
         FindRemote(replica) is { } remote
-        && remote.Read(view, new ReadRange(offset, MaxBytes: 0, limit, MinOneBatch: false), out _)?.IsPending != true;
+            ? remote.Read(view, new ReadRange(offset, MaxBytes: 0, limit, MinOneBatch: false, load), out _) ?? ReadResult.Completed
+            : ReadResult.PendingRemote;
 
     /// <summary>Returns the reader of a replica's remote records, or null if the replica or the broker has no tiered storage.</summary>
     public static IRemoteReader? FindRemote(Replica replica) => replica.Extensions.Find<RemoteLog>()?.Reader;

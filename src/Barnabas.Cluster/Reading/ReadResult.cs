@@ -35,6 +35,12 @@ public readonly record struct ReadResult(ReadStatus Status, ErrorCode Error = Er
     /// </summary>
     public static ReadResult RemoteFailure => new(ReadStatus.PendingRemote, ErrorCode.KafkaStorageError);
 
+    /// <summary>The records are remote, and no download of them has been requested.</summary>
+    public static ReadResult NotRequested => PendingRemote with { IsNotRequested = true };
+
+    /// <inheritdoc cref="NotRequested"/>
+    public bool IsNotRequested { get; private init; }
+
     public bool IsPending => Status is ReadStatus.PendingDisk or ReadStatus.PendingRemote;
 
     /// <summary>

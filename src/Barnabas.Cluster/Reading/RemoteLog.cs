@@ -1,6 +1,7 @@
 using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
+using Barnabas.Log.Tiering;
 
 namespace Barnabas.Cluster.Reading;
 
@@ -9,14 +10,14 @@ public abstract class RemoteLog : ReplicaExtension
 {
     public abstract IRemoteReader Reader { get; }
 
-    /// <summary>
-    /// The offset below which the leader must not truncate, because uploaded records would then look like their replacements. Null while it
-    /// is unknown. Thread-safe, but only on the shard does it stay valid until a truncation.
-    /// </summary>
-    public abstract long? ImmutableEndOffset { get; }
+    /// <summary>Whether the store shows that the uploaded records after this log are discarded. Use only on the shard.</summary>
+    public abstract bool IsTruncationStored { get; }
 
     /// <summary>Whether remote copies that may be used again could bring back what a compaction removes. Thread-safe.</summary>
     public abstract bool PreventsCompaction { get; }
+
+    /// <summary>Returns the state with which the log can end at a remote offset, or null while it is loading. Call on the shard.</summary>
+    public abstract RemotePrefix? FindPrefix(long endOffset);
 }
 
 /// <summary>

@@ -1,6 +1,8 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log.Tiering;
 using Barnabas.Messages;
 
@@ -19,9 +21,8 @@ public static class TierStatus
 
         var view = replica.View;
         var config = replica.State.Config.Tiering;
-        var backlog = config is null
-            ? default
-            : SegmentUpload.CountSealedFrom(view, tiered.GetRanges(view)!.GetCoveredEnd(view.LocalLogStartOffset));
+        var uploadedEnd = tiered.GetRanges(view)!.GetCoveredEnd(view.LocalLogStartOffset);
+        var backlog = config is null ? default : SegmentUpload.CountSealedFrom(view, uploadedEnd);
         var status = new DescribeStatisticsResponse.Tiered
         {
             Partition = replica.Partition.Partition,
@@ -31,6 +32,7 @@ public static class TierStatus
             LocalBytes = view.SizeBytes,
             BacklogBytes = backlog.Bytes,
             BacklogSegments = backlog.Count,
+            UnuploadedAgeMs = config is null ? 0 : UploadDeadline.GetAgeMs(view, uploadedEnd, tiered.Tier.Clock.WallMs),
             IsDelayed = config is not { IsCopyDisabled: false, CopyLagMs: 0 },
             UnknownObjects = tiered.UnknownObjects,
             Error = tiered.Error ?? "",
@@ -45,10 +47,27 @@ public static class TierStatus
             else if (segment.State == RemoteSegmentState.CopyFinished)
             {
                 status.RemoteSegments++;
+                status.DiscardedBytes += segment.FindValidEnd(view.Epochs) <= segment.StartOffset ? segment.SizeBytes : 0;
                 status.RemoteBytes += segment.SizeBytes;
             }
         }
 
         return status;
+    }
+
+    /// <summary>Returns the replication factor of a partition's remote metadata if it is too low for the partition, or else 0.</summary>
+    public static int CountFewMetadataReplicas(MetadataImage image, TopicImage topic, int index)
+    {
+        if (image.Topics.Find(TopicNames.RemoteLogMetadata) is not { } metadata)
+        {
+            return 0;
+        }
+
+        var count = Count(
+            metadata.Partitions[new RemotePartition(topic.Name, topic.Id, index).GetMetadataPartition(metadata.Partitions.Length)]
+        );
+        return count < Count(topic.Partitions[index]) ? count : 0;
+
+        static int Count(PartitionImage partition) => partition.Replicas.Length - partition.RemovingReplicas.Length;
     }
 }

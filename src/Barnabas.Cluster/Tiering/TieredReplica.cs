@@ -7,6 +7,7 @@ using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Downloads;
 using Barnabas.Cluster.Tiering.Objects;
+using Barnabas.Cluster.Tiering.Recovery;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Cluster.Tiering.Tasks;
 using Barnabas.Cluster.Topics;
@@ -25,7 +26,10 @@ public sealed class TieredReplica : RemoteLog
     private readonly MetadataRefresh _refresh;
     private readonly ObjectAudit _audit;
     private readonly TieringTask[] _tasks;
+    private readonly MetadataRebuild _rebuild;
     private readonly LoopTimer _timer;
+    private LeaderRecovery? _recovery;
+    private TruncationPrefix? _truncation;
     private RemoteItem? _failedDownload;
     private volatile string? _downloadError;
     private volatile RemoteSegments? _segments;
@@ -41,7 +45,17 @@ public sealed class TieredReplica : RemoteLog
         var uploader = new SegmentUploader(this);
         Catalog = new CatalogWriter(this, uploader.Request);
         _audit = new ObjectAudit(this);
-        _tasks = [new RemoteRetention(this), Catalog, uploader, new LocalCleaner(this), new RemoteCleaner(this, uploader), _audit];
+        _rebuild = new MetadataRebuild(this);
+        _tasks =
+        [
+            new RemoteRetention(this),
+            _rebuild,
+            Catalog,
+            uploader,
+            new LocalCleaner(this),
+            new RemoteCleaner(this, uploader),
+            _audit,
+        ];
         _refresh = new MetadataRefresh(this);
         _timer = new LoopTimer(Loop, Tick);
     }
@@ -61,8 +75,10 @@ public sealed class TieredReplica : RemoteLog
     public override IRemoteReader Reader { get; }
 
     /// <inheritdoc/>
-    public override long? ImmutableEndOffset =>
-        _segments?.All.Select(segment => segment.FindValidEnd(Replica.View.Epochs)).DefaultIfEmpty().Max();
+    public override bool IsTruncationStored =>
+        Replica.State.Config.Tiering is null
+        || Catalog.Stored is not null
+        || _segments?.All.All(segment => segment.EndOffset <= Replica.View.LogEndOffset) == true;
 
     /// <inheritdoc/>
     public override bool PreventsCompaction =>
@@ -70,6 +86,12 @@ public sealed class TieredReplica : RemoteLog
 
     /// <inheritdoc cref="ObjectAudit.UnknownCount"/>
     internal int UnknownObjects => _audit.UnknownCount;
+
+    /// <inheritdoc cref="MetadataRebuild.IsSearching"/>
+    internal bool IsRebuilding => _rebuild.IsSearching;
+
+    /// <summary>The previous leader's log start offset, which this leader applies as its high watermark advances, or 0.</summary>
+    internal long RecoveredStart { get; set; }
 
     internal TieringDependencies Tier { get; }
 
@@ -82,8 +104,9 @@ public sealed class TieredReplica : RemoteLog
 
     internal Loop Loop => Replica.Shard.Loop;
 
-    /// <summary>Whether this replica leads, and has published its epoch.</summary>
-    internal bool IsLeader => Replica.CheckLeader(-1) == ErrorCode.None && Replica.View.Epochs.Latest == Replica.State.LeaderEpoch;
+    /// <summary>Whether this replica leads with a complete log, and has published its epoch.</summary>
+    internal bool IsLeader =>
+        Replica.CheckLeader(-1) == ErrorCode.None && Replica.View.Epochs.Latest == Replica.State.LeaderEpoch && Replica.Log.Missing is null;
 
     /// <summary>This replica's failed attempts, whose end it has never tried to record.</summary>
     internal HashSet<Uuid> Abandoned { get; } = [];
@@ -162,9 +185,9 @@ public sealed class TieredReplica : RemoteLog
             0,
             () =>
             {
-                VerifyCopies(Replica.View, logStartOffset);
-                prefix = Tier.Objects.ReadPrefix(segment, logStartOffset);
-                Tier.MarkDirectories();
+                var view = Replica.View;
+                VerifyCopies(view, logStartOffset, view.LogEndOffset);
+                prefix = PrefixLoader.Load(this, segment, logStartOffset, segment.EndOffset);
             },
             error =>
             {
@@ -175,7 +198,25 @@ public sealed class TieredReplica : RemoteLog
     }
 
     /// <inheritdoc/>
-    public override void OnStateChanged(ReplicaState state) => Tick();
+    public override RemotePrefix? FindPrefix(long endOffset) =>
+        endOffset == Replica.View.LogStartOffset ? RemotePrefix.CreateEmpty(endOffset) : (_truncation ??= new(this)).Find(endOffset);
+
+    /// <inheritdoc/>
+    public override long GetStartOffset(long highWatermark) => RecoveredStart;
+
+    /// <inheritdoc/>
+    public override bool MustRecover(ReplicaState state) => Tier.RecoversLeaders() && LeaderRecovery.IsNeeded(Replica, state);
+
+    /// <inheritdoc/>
+    public override void OnStateChanged(ReplicaState state)
+    {
+        RecoveredStart = state.IsLeader ? RecoveredStart : 0;
+
+        // Another broker may have led since the running recovery began.
+        _recovery?.Stop();
+        _recovery = Replica is { IsRecovering: true, Failure: null } ? new(this) : null;
+        Tick();
+    }
 
     /// <inheritdoc/>
     public override void OnFailed(ErrorCode error)
@@ -183,6 +224,8 @@ public sealed class TieredReplica : RemoteLog
         _timer.Cancel();
         ResolveFailedDownload();
         _refresh.Stop();
+        _recovery?.Stop();
+        _truncation?.Stop();
         Array.ForEach(_tasks, task => task.Stop());
     }
 
@@ -224,19 +267,19 @@ public sealed class TieredReplica : RemoteLog
 
     private static bool IsConfigured(Replica replica) => replica.State.Config.RemoteCleanup != RemoteCleanup.None;
 
-    // Runs on a worker, and throws unless every local record from the offset on has a copy.
-    private void VerifyCopies(LogView view, long offset)
+    /// <summary>Throws unless every local record between two offsets has a copy. Runs on a worker.</summary>
+    internal void VerifyCopies(LogView view, long offset, long endOffset)
     {
         var ranges = GetRanges(view)!;
         var start = Math.Max(offset, view.LocalLogStartOffset);
-        if (ranges.GetCoveredEnd(start) is var end && end < view.LogEndOffset)
+        if (ranges.GetCoveredEnd(start) is var end && end < endOffset)
         {
-            throw Describe($"{TopicNames.RemoteLogMetadata} lists no segment for offset {end}", ranges.GetHoleEnd(end, view.LogEndOffset));
+            throw Describe($"{TopicNames.RemoteLogMetadata} lists no segment for offset {end}", ranges.GetHoleEnd(end, endOffset));
         }
 
-        foreach (var copy in ranges.Between(start, view.LogEndOffset))
+        foreach (var copy in ranges.Between(start, endOffset))
         {
-            var comparison = Comparisons.Create(copy, view.LogEndOffset);
+            var comparison = Comparisons.Create(copy, endOffset);
             if (Tier.Objects.FindFault(copy.Segment, comparison, canReplace: false) is { } fault)
             {
                 // A missing mount must not look like lost records.
@@ -276,18 +319,38 @@ public sealed class TieredReplica : RemoteLog
 
     private void Tick()
     {
+        _recovery?.Check();
         if (Replica.Failure is null && IsConfigured(Replica))
         {
             // All replicas tick together, so that they share their reads of the metadata.
             _timer.Set(Tier.TaskIntervalMs - (Loop.NowUs / 1000 % Tier.TaskIntervalMs));
             _refresh.Request();
             RetryFailedDownload();
+            RollIfDue();
 
             // A deletion can flush sealed segments without advancing the recovery point, for which the tasks wait.
-            if (Replica.Log.RecoveryPoint < Replica.View.ActiveSegmentOffset && !Replica.Flushes.HasJobs && !Replica.Log.HasFlushWork)
+            if (
+                Replica.Failure is null
+                && Replica.Log.RecoveryPoint < Replica.View.ActiveSegmentOffset
+                && !Replica.Flushes.HasJobs
+                && !Replica.Log.HasFlushWork
+            )
             {
                 Replica.Flushes.FlushSoon();
             }
+        }
+    }
+
+    // While earlier segments wait for their upload, a roll would only add small segments.
+    private void RollIfDue()
+    {
+        var view = Replica.View;
+        if (
+            UploadDeadline.MustRoll(Replica.Log, Loop.NowWallMs)
+            && GetRanges(view)?.GetCoveredEnd(view.LocalLogStartOffset) >= view.ActiveSegmentOffset
+        )
+        {
+            ChangeLog(log => log.Roll(Loop.NowWallMs));
         }
     }
 

@@ -1,5 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Downloads;
 using Barnabas.Cluster.Tiering.Objects;
@@ -36,6 +39,9 @@ public enum TierOperation
 /// </summary>
 public interface IRemoteMetadata
 {
+    /// <summary>Whether the topic exists. The cluster's first upload creates it.</summary>
+    bool Exists { get; }
+
     /// <summary>Returns a partition's segments, including all changes that were committed before this call.</summary>
     void Read(RemotePartition partition, Action<RemoteSegments, Exception?> done);
 
@@ -76,8 +82,30 @@ public sealed record TieringDependencies
     /// <summary>Throws unless the store belongs to this cluster. Blocks.</summary>
     public required Action VerifyOwner { get; init; }
 
+    /// <summary>Like <see cref="VerifyOwner"/>, but returns false if another cluster with the same ID is the owner.</summary>
+    public required Func<bool> IsOwner { get; init; }
+
+    /// <summary>Returns a number that changes while another cluster owns the store, and may replace this cluster's backups.</summary>
+    public required Func<int> GetOwnershipVersion { get; init; }
+
+    /// <summary>Returns true if the store is unavailable, and this broker still has the disks with which it has used the store.</summary>
+    public required Func<bool> MayLeadWithoutStore { get; init; }
+
+    /// <summary>Returns <c>barnabas.tier.leader.recovery.enable</c>.</summary>
+    public required Func<bool> RecoversLeaders { get; init; }
+
+    /// <summary>Reports to the controller that an uncleanly elected leader has recovered.</summary>
+    public required Action<Replica> OnLeaderRecovered { get; init; }
+
+    /// <summary>Logs a warning.</summary>
+    public required Action<string> Warn { get; init; }
+
     /// <summary>Makes earlier releases reject this broker's log directories. Blocks.</summary>
     public required Action MarkDirectories { get; init; }
+
+    public required Func<ClusterLineage> GetLineage { get; init; }
+
+    public required IClock Clock { get; init; }
 
     public required ICatalogStore Catalogs { get; init; }
 

@@ -24,10 +24,13 @@ public static class TieredTopics
     public static bool IsTiered(MetadataImage image, string topic) =>
         TopicFlags.IsTrue(image.Configs.Find(new(ConfigKind.Topic, topic), EnableKey));
 
+    /// <summary>Returns whether a broker has announced a store.</summary>
+    public static bool HasStore(BrokerImage broker) => broker.Features.Any(feature => feature.Name == StoreFeature);
+
     /// <summary>Selects the brokers without a store. Kafka's brokers announce none, so nothing is known until some broker does.</summary>
     public static List<int> ListBrokersWithoutStore(MetadataImage image, IEnumerable<int> ids)
     {
-        var equipped = image.Brokers.Values.Where(broker => broker.Features.Any(feature => feature.Name == StoreFeature)).ToList();
+        var equipped = image.Brokers.Values.Where(HasStore).ToList();
         return equipped.Count == 0 ? [] : [.. ids.Except(equipped.Select(broker => broker.Id))];
     }
 

@@ -44,6 +44,9 @@ internal sealed class LoadedLog
     /// <inheritdoc cref="PartitionLog.HasLostEnd"/>
     internal bool HasLostEnd { get; init; }
 
+    /// <inheritdoc cref="PartitionLog.HadSegments"/>
+    internal bool HadSegments { get; init; }
+
     internal long LogStartOffset { get; init; }
 
     internal long LogEndOffset { get; init; }

@@ -92,7 +92,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             marker!.Delete(_disk);
         }
 
-        return Finish(logStart, snapshots);
+        return Finish(logStart, snapshots, hadSegments: baseOffsets.Count > 0);
     }
 
     // The epoch history begins at the log start offset, and is flushed before any segment is deleted. It therefore shows how far a tiered
@@ -132,7 +132,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
     }
 
-    private OpenedLog Finish(long logStart, List<long> snapshots)
+    private OpenedLog Finish(long logStart, List<long> snapshots, bool hadSegments)
     {
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
@@ -167,6 +167,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
                 HasLostEnd = _hasLostEnd,
+                HadSegments = hadSegments,
                 LogStartOffset = logStart,
                 LogEndOffset = _logEnd,
                 HighWatermark = highWatermark,

@@ -85,6 +85,16 @@ internal sealed class Segment
     /// <summary>The file's creation or modification time, which determines the age of a segment without timestamps.</summary>
     internal long ModifiedMs { get; init; }
 
+    /// <summary>The broker's time at the first append. For a segment from an earlier process, it is estimated from the file.</summary>
+    internal long FirstAppendMs
+    {
+        get =>
+            field > 0 ? field
+            : FirstTimestampMs >= 0 ? Math.Min(FirstTimestampMs, ModifiedMs)
+            : ModifiedMs;
+        set;
+    }
+
     /// <summary>The last offset of the batch with the largest timestamp.</summary>
     internal long OffsetOfMaxTimestamp { get; private set; }
 

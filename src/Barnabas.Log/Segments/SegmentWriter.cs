@@ -41,6 +41,9 @@ internal sealed class SegmentWriter
 
     internal Segment Active { get; private set; }
 
+    /// <summary>The broker's time at the last append or roll.</summary>
+    internal long LastAppendMs => _nowMs > 0 ? _nowMs : Active.ModifiedMs;
+
     internal bool HasStaged => _staged.Count > 0;
 
     /// <inheritdoc cref="PartitionLog.JournalableBytes"/>
@@ -225,6 +228,11 @@ internal sealed class SegmentWriter
     {
         var active = Active;
         var bytes = 0;
+        if (active.SizeBytes == 0)
+        {
+            active.FirstAppendMs = _nowMs;
+        }
+
         foreach (var batch in _staged.Batches[from..end])
         {
             active.Append(batch.Offsets.Last, batch.Offsets.MaxTimestampMs, batch.SizeBytes, config.IndexIntervalBytes);

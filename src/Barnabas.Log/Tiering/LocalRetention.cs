@@ -3,10 +3,9 @@ using Barnabas.Log.Retention;
 namespace Barnabas.Log.Tiering;
 
 /// <summary>What local retention requires of a tiered log. Immutable.</summary>
-/// <param name="RollsActive">Whether the active segment has expired, so that it must be sealed and uploaded.</param>
 /// <param name="Plan">The first expired segments that have remote copies, or null.</param>
 /// <param name="MissingSnapshot">A producer snapshot that must be flushed at the plan's end before the plan applies, or null.</param>
-public sealed record LocalRetention(bool RollsActive, RetentionPlan? Plan, byte[]? MissingSnapshot)
+public sealed record LocalRetention(RetentionPlan? Plan, byte[]? MissingSnapshot)
 {
     /// <summary>Whether the plan omits expired segments that have remote copies.</summary>
     public bool HasMore { get; private init; }
@@ -29,11 +28,9 @@ public sealed record LocalRetention(bool RollsActive, RetentionPlan? Plan, byte[
             }
         }
 
-        // While earlier segments wait for their upload, a roll would only add small segments.
-        var rollsActive = count == last && view.GetEndPosition(last) > 0 && IsOld(last);
         if (count == 0)
         {
-            return new(rollsActive, null, null);
+            return new(null, null);
         }
 
         var plannedBytes = 0L;
@@ -46,11 +43,10 @@ public sealed record LocalRetention(bool RollsActive, RetentionPlan? Plan, byte[
             }
         }
 
-        return BoundarySnapshots.Rebuild(log, view, count) is { } snapshot ? CreateWithPlan(count, snapshot) : new(rollsActive, null, null);
+        return BoundarySnapshots.Rebuild(log, view, count) is { } snapshot ? CreateWithPlan(count, snapshot) : new(null, null);
 
         LocalRetention CreateWithPlan(int segments, byte[]? missingSnapshot) =>
             new(
-                rollsActive,
                 new(view.GetNextOffset(segments - 1), view.Segments[segments - 1].BaseOffset, includesActive: false) { IsLocal = true },
                 missingSnapshot
             )

@@ -25,7 +25,8 @@ public sealed class RemotePrefix
     /// <summary>The first local offset.</summary>
     public long EndOffset { get; }
 
-    internal LeaderEpochs Epochs { get; }
+    /// <summary>The epoch history of the remote records.</summary>
+    public LeaderEpochs Epochs { get; }
 
     /// <summary>
     /// Parses the epoch checkpoint and the producer snapshot of the remote segment that ends before <paramref name="endOffset"/>.
@@ -43,19 +44,26 @@ public sealed class RemotePrefix
     }
 
     /// <summary>Returns the producer state at <see cref="EndOffset"/>.</summary>
-    public List<ProducerDescription> DescribeProducers()
-    {
-        var producers = new ProducerStates();
-        return _producerSnapshot is not null && ProducerSnapshot.TryLoad(_producerSnapshot, EndOffset, producers)
-            ? [.. producers.Entries.Select(ProducerDescription.FromEntry)]
-            : [];
-    }
+    public List<ProducerDescription> DescribeProducers() => [.. LoadProducers().Entries.Select(ProducerDescription.FromEntry)];
+
+    /// <summary>Returns the offset up to which a log has the same epochs, and therefore the same records.</summary>
+    public long FindCommonEnd(LogView view) =>
+        Math.Min(
+            Math.Min(EndOffset, view.LogEndOffset),
+            Epochs.Entries.Select(entry => Math.Min(Epochs.FindEnd(entry.Epoch), view.Epochs.FindEnd(entry.Epoch))).Append(0).Max()
+        );
 
     /// <summary>Returns the producers whose transactions are open at <see cref="EndOffset"/>.</summary>
     public List<ProducerDescription> ListOpenTransactions() =>
         DescribeProducers().FindAll(producer => producer.TransactionFirstOffset >= 0);
 
     public static RemotePrefix CreateEmpty(long offset) => new(offset, offset, LeaderEpochs.Empty, null);
+
+    internal ProducerStates LoadProducers()
+    {
+        var producers = new ProducerStates();
+        return _producerSnapshot is not null && ProducerSnapshot.TryLoad(_producerSnapshot, EndOffset, producers) ? producers : new();
+    }
 
     /// <summary>Reads the prefix of a log. Returns null if the view's first segment has been deleted since. Blocks.</summary>
     internal static RemotePrefix? TryRead(LogView view)

@@ -51,6 +51,9 @@ public sealed class SegmentUpload : IByteSource
     /// <summary>Whether some offsets have no batch, as after compaction.</summary>
     public bool HasGaps { get; private set; }
 
+    /// <summary>Called on the uploading thread before each read. Only that thread sets it.</summary>
+    public Action? OnRead { get; set; }
+
     /// <summary>The leader epochs within the segment.</summary>
     public EpochEntry[] Epochs { get; private set; } = [];
 
@@ -118,6 +121,7 @@ public sealed class SegmentUpload : IByteSource
     /// <inheritdoc/>
     public int Read(Span<byte> buffer, long position)
     {
+        OnRead?.Invoke();
         if (!_segment.Lease.TryRetain())
         {
             throw CreateException("was closed during its upload");

@@ -17,7 +17,7 @@ internal static class TierDiagnosis
         {
             yield return Finding.Unknown(
                 About,
-                $"no leader has reported {unknown}; it is down, has no store, or cannot read __remote_log_metadata"
+                $"no leader has reported {unknown}; it is down or recovering, has no store, or cannot read __remote_log_metadata"
             );
         }
 
@@ -27,6 +27,26 @@ internal static class TierDiagnosis
                 About,
                 $"more than {MaxBacklogSegments} segments of {behind} wait for their upload: if that lasts, check for a hanging "
                     + "transaction, a slow store, and remote.log.manager.copy.max.bytes.per.second",
+                IsProblem: false
+            );
+        }
+
+        if (List(status => status?.FewMetadataReplicas > 0) is { } exposed)
+        {
+            yield return new(
+                About,
+                $"__remote_log_metadata has fewer replicas than {exposed}, whose history is unreadable while those replicas are down: "
+                    + "add replicas with 'barnabas cluster reassign __remote_log_metadata --replication-factor N'",
+                IsProblem: false
+            );
+        }
+
+        if (List(status => status?.DiscardedBytes > 0) is { } truncated)
+        {
+            yield return new(
+                About,
+                $"the remote size of {truncated} includes records that a failback or an unclean election has discarded; "
+                    + "they are deleted when the log start offset passes them",
                 IsProblem: false
             );
         }

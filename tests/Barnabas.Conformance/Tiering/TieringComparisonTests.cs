@@ -55,6 +55,7 @@ public sealed class TieringComparisonTests
             ["rlmm.config.remote.log.metadata.topic.num.partitions"] = $"{RemoteMetadataDump.PartitionCount}",
             ["rlmm.config.remote.log.metadata.topic.replication.factor"] = "1",
             ["rlmm.config.remote.log.metadata.topic.min.isr"] = "1",
+            ["barnabas.tier.deleted.topic.retention.ms"] = "0",
             ["remote.log.manager.task.interval.ms"] = "200",
             ["remote.fetch.max.wait.ms"] = "60000",
             ["log.retention.check.interval.ms"] = "200",

@@ -1,7 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Tiering;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Simulation.Checkers;
@@ -246,7 +245,7 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         west.Logs.Get(report.Topic, report.Partition) is var promoted
         && Math.Max(Math.Max(report.LogStartOffset, report.CleanedOffset), promoted.DeletedEnd) > promoted.MirroredEnd;
 
-    // If a deletion, an upload, or the compaction of a new leader, has made the topic fail, the operator copies it again.
+    // If a deletion or the compaction of a new leader has made the topic fail, the operator copies it again.
     private void AwaitFailback(string topic, MirrorOperator each)
     {
         bool IsComplete() =>
@@ -265,8 +264,6 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
                     && (
                         promoted.DeletedEnd > replica.View.LogEndOffset
                         || Math.Max(replica.View.LogStartOffset, replica.Mirror!.CleanedOffset) > promoted.MirroredEnd
-                        || replica.View.LocalLogStartOffset > promoted.MirroredEnd
-                        || replica.Extensions.Find<TieredReplica>()?.ImmutableEndOffset > promoted.MirroredEnd
                     )
                 );
             Invariant.MirrorIdentical.Require(isOvertaken, $"topic {topic} has failed after the failback: {reason}");

@@ -70,6 +70,7 @@ internal sealed record FeaturePlan
             ["remote.log.storage.system.enable"] = "true",
             ["rlmm.config.remote.log.metadata.topic.num.partitions"] = Pick("1", "2"),
             ["rlmm.config.remote.log.metadata.topic.replication.factor"] = "3",
+            ["barnabas.tier.deleted.topic.retention.ms"] = "1000",
             ["remote.log.manager.task.interval.ms"] = Pick("150", "400"),
             ["follower.fetch.last.tiered.offset.enable"] = Pick("false", "true"),
             ["log.local.retention.bytes"] = $"{Pick(0, 0, RetentionBytes / 3)}",

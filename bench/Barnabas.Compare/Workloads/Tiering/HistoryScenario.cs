@@ -15,30 +15,18 @@ internal static class HistoryScenario
 
     public static void PrepareBucket(Contender contender)
     {
-        var bucket = contender.Keep(new DistantBucket($"{contender.Broker.Data}-bucket"));
-        contender.Broker.Restart($"{TieredTopics.BrokerSettings} {bucket.Settings}");
-        WriteHistory(contender);
+        TieredTopics.UseBucket(contender);
+        TieredTopics.WriteHistory(contender, History, contender.Scaled(HistoryBytes));
     }
 
     public static void PrepareDirectory(Contender contender)
     {
         TieredTopics.UseDirectory(contender);
-        WriteHistory(contender);
+        TieredTopics.WriteHistory(contender, History, contender.Scaled(HistoryBytes));
     }
 
     public static (Metric, double)[] Run(Contender contender) =>
         [.. ReadAlone(contender), .. ReadConcurrently(contender), .. DisturbLiveConsumer(contender)];
-
-    private static void WriteHistory(Contender contender)
-    {
-        TieredTopics.Create(contender, History, contender.Scaled(128L << 20), localBytes: 0);
-        Loads.Produce(contender.Broker, History, TieredTopics.Shape, contender.Scaled(HistoryBytes));
-        using var client = new LoadClient(contender.Port);
-        client.SetConfig(LoadClient.TopicResource, History.GetName(0), "local.retention.ms", "1");
-        Wait.Until("no record is local", () =>
-            History.ListSegments(contender.Broker) is [var active] && new FileInfo(active) is { Exists: true, Length: 0 }
-        );
-    }
 
     // Returns the number of records.
     private static long EmptyCaches(Contender contender)

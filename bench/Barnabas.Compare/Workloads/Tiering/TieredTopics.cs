@@ -76,4 +76,23 @@ internal static class TieredTopics
             () => topic.ListSegments(contender.Broker).Length <= count * topic.Partitions,
             intervalSeconds: 0.5
         );
+
+    /// <summary>Restarts the broker with a distant bucket as its store.</summary>
+    public static void UseBucket(Contender contender)
+    {
+        var bucket = contender.Keep(new DistantBucket($"{contender.Broker.Data}-bucket"));
+        contender.Broker.Restart($"{BrokerSettings} {bucket.Settings}");
+    }
+
+    /// <summary>Creates and fills a topic, and waits until all its records are only remote.</summary>
+    public static void WriteHistory(Contender contender, TopicSet topic, long bytes)
+    {
+        Create(contender, topic, contender.Scaled(128L << 20), localBytes: 0);
+        Loads.Produce(contender.Broker, topic, Shape, bytes);
+        using var client = new LoadClient(contender.Port);
+        client.SetConfig(LoadClient.TopicResource, topic.GetName(0), "local.retention.ms", "1");
+        Wait.Until("no record is local", () =>
+            topic.ListSegments(contender.Broker).All(path => new FileInfo(path) is { Exists: true, Length: 0 })
+        );
+    }
 }

@@ -65,7 +65,8 @@ internal static class ElectCommand
             {
                 Console.Error.WriteLine(
                     "Warning: an unclean election loses data. Acknowledged records that the new leader lacks are "
-                        + "deleted from every replica. If a broker with the newest records can return, start it instead."
+                        + "deleted from every replica. If a broker with the newest records can return, start it instead. "
+                        + "A tiered partition keeps its uploaded records if this cluster owns the store."
                 );
             }
 

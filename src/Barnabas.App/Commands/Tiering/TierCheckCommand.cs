@@ -19,8 +19,11 @@ internal static class TierCheckCommand
         RangeStart = 1000;
 
     public static Command CreateCommand() =>
-        TierCommands.CreateOffline("check", "Test a broker's bucket or directory with a temporary object", (config, store, _, parsed) =>
-            Run(config, store, parsed)
+        TierCommands.CreateOffline(
+            "check",
+            "Test a broker's bucket or directory with a temporary object",
+            retriesOutages: false,
+            (config, store, _, parsed) => Run(config, store, parsed)
         );
 
     private static void Run(BrokerConfig config, IObjectStore store, ParseResult parsed)
@@ -42,6 +45,7 @@ internal static class TierCheckCommand
             });
             RunStep("read", () => store.Read(key, RangeStart, read) == read.Length && written.AsSpan(RangeStart).StartsWith(read));
             RunStep("list", () => store.List(keys.Checks).Contains((key, ObjectBytes)));
+            store.VerifyPermanent(key);
         }
         catch (TieredStorageException)
         {
@@ -80,7 +84,7 @@ internal static class TierCheckCommand
         keys.VerifyOwner(store, owners, own ?? owners.FirstOrDefault("CLUSTERID"), hasRecords);
         return own is null
             ? $"cluster {owners[0]}; this node has no data yet, and can use the store only in that cluster"
-            : $"this cluster, {own}";
+            : $"this cluster, {own}, or a copy of it; 'barnabas tier status' fails on the one that is not the owner";
     }
 
     private static void TryDelete(IObjectStore store, string key)

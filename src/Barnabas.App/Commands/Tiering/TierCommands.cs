@@ -19,12 +19,14 @@ internal static class TierCommands
             TierCheckCommand.CreateCommand(),
             TierStatusCommand.CreateCommand(),
             TierRestoreCommand.CreateCommand(),
+            TierTransferCommand.CreateCommand(),
         };
 
     /// <summary>Creates a command that uses the store directly. It accepts the command line of <c>start</c>.</summary>
     public static Command CreateOffline(
         string name,
         string description,
+        bool retriesOutages,
         Action<BrokerConfig, IObjectStore, StartArguments, ParseResult> action
     )
     {
@@ -46,7 +48,7 @@ internal static class TierCommands
                     Warn($"{key} has no effect");
                 }
 
-                using var store = ObjectStores.Create(config, new FileDisk());
+                using var store = ObjectStores.Create(config, new FileDisk(), retriesOutages ? Warn : null);
                 action(config, store, arguments, parsed);
                 return 0;
             }

@@ -69,7 +69,7 @@ internal static class TierStatusCommand
 
     private static Table CreateTable(TierReport report)
     {
-        string[] figures = ["start", "local start", "local size", "remote size", "backlog", "error", "audited"];
+        string[] figures = ["start", "local start", "local size", "remote size", "backlog", "error", "audited", "unuploaded seconds"];
         var table = new Table(["topic", "partition", .. figures]);
         foreach (var (name, status) in report.Partitions)
         {
@@ -84,6 +84,7 @@ internal static class TierStatusCommand
                     new ByteCount(status.BacklogBytes),
                     status.Error == "" ? null : status.Error,
                     status.UnknownObjects >= 0,
+                    status.UnuploadedAgeMs < 0 ? Table.Unknown : status.UnuploadedAgeMs / 1000,
                 ];
             table.Add([name.Topic, name.Partition, .. cells]);
         }

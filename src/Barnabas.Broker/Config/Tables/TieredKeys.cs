@@ -7,6 +7,10 @@ internal static class TieredKeys
         """
         barnabas.tier.credentials | string | static | read-only | [static, aws]
             The source of the bucket's credentials: the two configured keys, or the AWS SDK's chain, which ends at the instance metadata.
+        barnabas.tier.deleted.topic.retention.ms | long | 604800000 | cluster-wide | [0,...]
+            How long the remote segments of a deleted topic stay in the store.
+        barnabas.tier.leader.recovery.enable | boolean | true | cluster-wide
+            Whether a leader that has lost records continues after the uploaded ones. If false, it discards them, and reuses their offsets.
         follower.fetch.last.tiered.offset.enable | boolean | false | cluster-wide
             Whether an empty follower starts replicating after the last offset in remote storage.
         remote.fetch.max.wait.ms | int | 500 | cluster-wide | [1,...]
@@ -91,7 +95,7 @@ internal static class TieredKeys
         rsm.config.storage.root | string | null | read-only when-set | non-empty
             The existing directory that is the second storage tier. All brokers must see the same directory there.
         rsm.config.storage.s3.api.call.timeout | int | 30000 | read-only when-set | [1,...]
-            The time limit in milliseconds for one request to the bucket, including its retries and its body.
+            How many milliseconds a request to the bucket may last without transferring a part of an object.
         rsm.config.storage.s3.bucket.name | string | null | read-only when-set | non-empty
             The existing S3 bucket that is the second storage tier.
         rsm.config.storage.s3.endpoint.url | string | null | read-only when-set | non-empty

@@ -20,15 +20,13 @@ internal sealed class FetchPartitionReads
 {
     private const int MinLargeResponseBytes = 1 << 20;
 
-    // Each of these holds a chunk of the shared cache until the client has received the response.
-    private const int MaxRemotePartitions = 4;
-
     private FetchPartition[] _requested = new FetchPartition[8];
     private FetchPartitionResult[] _reads = new FetchPartitionResult[8];
     private long[] _ranks = [];
     private int _minBytes;
     private int _maxBytes;
     private int _remoteCount;
+    private RemoteLoad? _remoteLoad;
     private IRemoteReader? _downloading;
     private FetchContext _context;
     private PartitionFinder _partitions = null!;
@@ -151,6 +149,7 @@ internal sealed class FetchPartitionReads
     public bool CanComplete()
     {
         long bytes = 0;
+        _remoteLoad = null;
         for (var i = 0; i < Count; i++)
         {
             var partition = _requested[i];
@@ -173,7 +172,7 @@ internal sealed class FetchPartitionReads
             // Responding for a partition that stays pending would make the client poll without a pause.
             if (PartitionReader.IsRemote(view, partition.WaitOffset))
             {
-                if (PartitionReader.IsDownloaded(partition.Replica, view, partition.WaitOffset, _context.Limit))
+                if (!PartitionReader.Probe(partition.Replica, view, partition.WaitOffset, _context.Limit, GetRemoteLoad()).IsPending)
                 {
                     return true;
                 }
@@ -302,6 +301,7 @@ internal sealed class FetchPartitionReads
         var fullBelowBytes = remainingBytes >= MinLargeResponseBytes ? remainingBytes / 32 : 0;
         var isFirst = true;
         _remoteCount = 0;
+        _remoteLoad = null;
         _downloading = null;
         for (var i = 0; i < Count; i++)
         {
@@ -374,13 +374,20 @@ internal sealed class FetchPartitionReads
             }
 
             // The response is full. The default slice means the same as one whose first batch is too large.
-            var isFull = bytesLeft == 0 || (_remoteCount == MaxRemotePartitions && PartitionReader.IsRemote(view, partition.FetchOffset));
+            var isRemote = PartitionReader.IsRemote(view, partition.FetchOffset);
+            var isFull = bytesLeft == 0 || (isRemote && _remoteCount == RemoteFetchWindow.MaxResponsePartitions);
             if (isFull && !isFirst && partition.FetchOffset < view.GetOffset(_context.Limit))
             {
                 return;
             }
 
-            var range = new ReadRange(partition.FetchOffset, Math.Min(partition.MaxBytes, bytesLeft), _context.Limit, MinOneBatch: isFirst);
+            var range = new ReadRange(
+                partition.FetchOffset,
+                Math.Min(partition.MaxBytes, bytesLeft),
+                _context.Limit,
+                MinOneBatch: isFirst,
+                isRemote ? GetRemoteLoad() : default
+            );
             result = background is null
                 ? PartitionReader.Read(replica, view, range, mayBlock: false, out slice)
                 : background.Read(replica, view, range, out slice, out read.Blocks);
@@ -414,7 +421,11 @@ internal sealed class FetchPartitionReads
         var error = partition.Replica!.CheckLeader(partition.CurrentLeaderEpoch);
         if (
             error != ErrorCode.None
-            && !(_context.ReadsFollowers && error == ErrorCode.NotLeaderOrFollower && partition.Replica.Failure is null)
+            && !(
+                _context.ReadsFollowers
+                && error == ErrorCode.NotLeaderOrFollower
+                && partition.Replica is { Failure: null, State.IsLeader: false }
+            )
         )
         {
             return (error, null);
@@ -451,6 +462,17 @@ internal sealed class FetchPartitionReads
 
         return (PartitionReader.CheckRange(view, partition.FetchOffset), null);
     }
+
+    private RemoteLoad GetRemoteLoad() =>
+        _remoteLoad ??= RemoteFetchWindow.Fill([.. _requested.Take(Count).Where(ReadsRemote)], _context.Limit);
+
+    private bool ReadsRemote(FetchPartition partition) =>
+        partition.Replica?.View is { } view
+        && PartitionReader.IsRemote(view, partition.FetchOffset)
+        && partition.WaitOffset < view.GetOffset(_context.Limit)
+        && Validate(partition, view) is (ErrorCode.None, null)
+        && FindPreferredReadReplica(partition) is null
+        && !IsThrottled(partition);
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
     private int? FindPreferredReadReplica(FetchPartition partition) =>

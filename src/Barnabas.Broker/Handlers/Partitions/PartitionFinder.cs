@@ -59,7 +59,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
         }
 
         var error = local.CheckLeader(leaderEpoch);
-        return error == ErrorCode.NotLeaderOrFollower && local.Failure is null ? ErrorCode.None : error;
+        return error == ErrorCode.NotLeaderOrFollower && local is { Failure: null, IsRecovering: false } ? ErrorCode.None : error;
     }
 
     /// <summary>Returns the name of a topic, or null if the ID is unknown.</summary>

@@ -22,6 +22,12 @@ internal static class TieringFamilies
         CreateGauge("remotedeletelagsegments", status => status.ExpiredSegments, "Number of remote segments that wait for their deletion"),
         CreateGauge("remotelogsizebytes", status => status.RemoteBytes, "Size of the retained remote segments"),
         CreateGauge("remotelogmetadatacount", status => status.RemoteSegments, "Number of retained remote segments"),
+        new(
+            "barnabas_tier_unuploaded_age_seconds",
+            MetricKind.Gauge,
+            sample => sample.Led.Aggregate(0.0, (max, status) => Math.Max(max, status?.UnuploadedAgeMs / 1000.0 ?? double.NaN)),
+            "Age of the oldest record without a remote copy"
+        ),
     ];
 
     /// <summary>Writes the metrics, if the broker has tiered storage.</summary>
@@ -49,6 +55,8 @@ internal static class TieringFamilies
 
         text.Begin("barnabas_tier_queued_reads", MetricKind.Gauge, "Number of remote reads that wait for a thread or for the quota");
         text.Add(MetricLabels.None, tiering.QueuedReads);
+        text.Begin("barnabas_tier_downloaded_bytes_total", MetricKind.Counter, "Bytes of segments and indexes that the store has sent");
+        text.Add(MetricLabels.None, tiering.DownloadedBytes);
     }
 
     private static IEnumerable<MetricFamily<Sample>> CreateCounters(string name, TierOperation operation, string subject, bool hasBytes)

@@ -106,6 +106,7 @@ internal sealed class StatisticsQueries
                 .Partitions.Select((_, index) => TierStatus.Describe(_sources.Replicas.Find(topic.Id, index)))
                 .OfType<DescribeStatisticsResponse.Tiered>()
                 .ToList();
+            led.ForEach(status => status.FewMetadataReplicas = TierStatus.CountFewMetadataReplicas(image, topic, status.Partition));
 
             // An error names the store, which belongs to the cluster.
             foreach (var status in permissions?.IsAllowed(AclOperationCode.Describe) == false ? led.FindAll(each => each.Error != "") : [])

@@ -65,6 +65,7 @@ internal static class CopiedSettings
             wanted[key] = bool.TryParse(source[key], out var isEnabled) && isEnabled ? "true" : null;
         }
 
+        CopiedTiering.FindExcessive(wanted, local).ForEach(key => wanted[key] = null);
         return wanted.Where(setting => local?.Find(setting.Key) != setting.Value).ToDictionary();
     }
 }

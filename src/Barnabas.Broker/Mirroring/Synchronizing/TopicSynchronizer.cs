@@ -163,7 +163,8 @@ internal sealed class TopicSynchronizer
             // A note about the topic would prevent its promotion.
             context.Result.AddNote(
                 "",
-                $"topic {topic} is tiered only on the source, so it may fill this cluster's disks; set {TieredTopics.EnableKey}=true"
+                $"topic {topic} is tiered only on the source, so it may fill this cluster's disks; give all brokers a store, "
+                    + $"and set {TieredTopics.EnableKey}=true and local.retention.ms on the topic"
             );
         }
     }
@@ -313,7 +314,7 @@ internal sealed class TopicSynchronizer
                         .. CopiedSettings.Keys,
                         MirrorTopicSettings.SourceKey,
                         MirrorTopicSettings.StateKey,
-                        TieredTopics.EnableKey,
+                        .. CopiedTiering.Keys,
                     ],
                 }),
             ],

@@ -52,6 +52,16 @@ internal static class TopicUpdates
         {
             context.SetConfigs(topic, changes, _ => AddPartitions(context, topic, source.Partitions.Count, done));
         }
+        else if (
+            CopiedTiering.GetAdditions(context.Local.Broker.Live.Broker, settings, current) is { Count: > 0 } added
+            && topic.IsCurrent(context.Local.Image)
+        )
+        {
+            // A rejection must not prevent a promotion. The mirror's status says that the topic is not tiered.
+            context.Local.SetConfigs(new(ConfigKind.Topic, topic.Name), added, _ =>
+                AddPartitions(context, topic, source.Partitions.Count, done)
+            );
+        }
         else
         {
             AddPartitions(context, topic, source.Partitions.Count, done);

@@ -37,6 +37,7 @@ internal static class ControllerSettingsFactory
             UncleanLeaderElectionEnabled = config.Boolean("unclean.leader.election.enable"),
             AutoLeaderRebalanceEnabled = config.Boolean("auto.leader.rebalance.enable"),
             LeaderImbalanceCheckIntervalMs = config.Long("leader.imbalance.check.interval.seconds") * 1000,
+            TimelineIntervalMs = Math.Max(250, config.Long("remote.log.manager.task.interval.ms") / 3),
             CanDeleteTopics = config.Logs.DeleteTopics,
             Tokens = config.Tokens,
             ValidateConfig = (resource, current, changes) => ValidateConfigChange(live, resource, current, changes),

@@ -11,8 +11,8 @@ namespace Barnabas.Broker.Raft.ControllerRuntime;
 
 /// <summary>
 /// The active controller's periodic tasks: fencing brokers whose session has expired, electing preferred leaders, adding missing replicas
-/// to internal topics, and removing expired delegation tokens. A single node without tokens has no sessions and sets no timer. Owned by the
-/// metadata loop.
+/// to internal topics, removing expired delegation tokens, and advancing the timeline. A single node without tokens or tiered storage sets
+/// no timer. Owned by the metadata loop.
 /// </summary>
 internal sealed class ControllerTimers
 {
@@ -24,6 +24,7 @@ internal sealed class ControllerTimers
     private readonly ActionTimer _leaders;
     private readonly ActionTimer _replicas;
     private readonly ActionTimer _tokens;
+    private readonly ActionTimer _timeline;
     private bool _isSecondCheck;
 
     public ControllerTimers(QuorumContext context, Action<Operation<ControllerStateMachine, MetadataRecord>> decide)
@@ -34,6 +35,7 @@ internal sealed class ControllerTimers
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));
         _tokens = new ActionTimer(() => Run(TokenChanges.RemoveExpired));
+        _timeline = new ActionTimer(() => Run(LineageChanges.Decide));
     }
 
     private ControllerStateMachine StateMachine => _context.Node.Controller.StateMachine;
@@ -45,6 +47,15 @@ internal sealed class ControllerTimers
         if (!_tokens.IsSet && StateMachine.Settings.Tokens is { } tokens && StateMachine.Image.Security.HasTokens)
         {
             timers.Set(_tokens, _context.Loop.DueIn(tokens.ExpiryCheckIntervalMs));
+        }
+
+        if (_context.Node.Controller.State != StateMachineStatus.Active)
+        {
+            timers.Cancel(_timeline);
+        }
+        else if (!_timeline.IsSet && LineageChanges.IsNeeded(StateMachine.Image))
+        {
+            timers.Set(_timeline, _context.Loop.DueIn(StateMachine.Timeline is null ? 1 : StateMachine.Settings.TimelineIntervalMs));
         }
 
         if (StateMachine.Sessions.OldestHeartbeatUs is not { } oldestHeartbeatUs)

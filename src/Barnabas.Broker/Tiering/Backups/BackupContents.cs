@@ -35,7 +35,8 @@ internal static class BackupContents
                 .. from replica in replicas
                 where replica.State is { IsLeader: true, Config.Tiering: not null }
                 select new LogBackup(replica.TopicId, replica.Partition.Partition, replica.View.HighWatermark),
-            ]
+            ],
+            HasToken: image.Lineage.Current is not null
         );
 
     private static TopicBackup DescribeTopic(MetadataImage image, BrokerConfig config, TopicImage topic)

@@ -18,14 +18,17 @@ namespace Barnabas.Broker.Tiering.Backups;
 /// Reads and writes the backups of one cluster, as JSON in gzip, whose checksum detects corruption. Every method blocks, and throws <see
 /// cref="TieredStorageException"/>. Immutable.
 /// </summary>
-internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string clusterId) : ICatalogStore
+internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string clusterId, string? generation = null) : ICatalogStore
 {
+    /// <summary>The subfolder with each broker's <see cref="ClusterBackup"/>.</summary>
+    public const string Brokers = "brokers/";
+
     private const string Suffix = ".v1.json.gz",
         Ancestors = "ancestors/",
         Catalogs = "catalogs/";
     private const int MaxBytes = 256 << 20;
 
-    private readonly string _folder = $"{keys.Backups}{clusterId}/";
+    private readonly string _folder = generation is null ? $"{keys.Backups}{clusterId}/" : $"{keys.Generations}{clusterId}/{generation}/";
 
     public void Write(int brokerId, ClusterBackup backup) => Write(GetKey("brokers", brokerId), backup, BackupJson.Default.ClusterBackup);
 
@@ -60,6 +63,32 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
             )
             : found.ConvertAll(each => each.Backup);
     }
+
+    /// <summary>Returns the intact backup that a broker has written last, or null.</summary>
+    public ClusterBackup? FindLatest() =>
+        ListNames(Brokers)
+            .Select(name => Read(_folder + Brokers + name, BackupJson.Default.ClusterBackup, isRequired: false))
+            .MaxBy(backup => backup?.TimeMs);
+
+    /// <summary>Returns one broker's backup, or null if it is missing or corrupt.</summary>
+    public ClusterBackup? Find(int brokerId) => Read(GetKey("brokers", brokerId), BackupJson.Default.ClusterBackup, isRequired: false);
+
+    /// <summary>Copies all objects. The brokers' backups are last, so a folder that has one is usable.</summary>
+    public void CopyTo(BackupFolder target, Action onCopied)
+    {
+        foreach (var name in ListNames("").OrderBy(name => name.StartsWith(Brokers, StringComparison.Ordinal)))
+        {
+            if (store.FindLength(_folder + name) is { } length && (length == 0 || name.EndsWith(Suffix, StringComparison.Ordinal)))
+            {
+                var bytes = length == 0 ? [] : Download(_folder + name, length).ToArray();
+                store.Put(target._folder + name, new MemorySource(bytes), bytes.Length);
+                onCopied();
+            }
+        }
+    }
+
+    /// <summary>Deletes the brokers' backups, without which a restore does not use this folder.</summary>
+    public void DeleteBrokers() => store.DeleteFolder(_folder + Brokers);
 
     /// <summary>Returns the positions of one partition of a coordinator's topic, or null if it has no backup.</summary>
     public PositionBackup[]? ReadPositions(string topic, int partition) =>
@@ -104,11 +133,9 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
     }
 
     /// <inheritdoc/>
-    public void DeleteCatalogs(Uuid topicId) =>
-        store.List($"{_folder}{Catalogs}{topicId}/").ToList().ForEach(each => store.Delete(each.Key));
+    public void DeleteCatalogs(Uuid topicId) => store.DeleteFolder($"{_folder}{Catalogs}{topicId}/");
 
-    private IEnumerable<string> ListNames(string subfolder) =>
-        store.List(_folder + subfolder).Select(each => each.Key[(_folder + subfolder).Length..]);
+    private List<string> ListNames(string subfolder) => store.ListNames(_folder + subfolder);
 
     private string GetKey(string name, int number) => $"{_folder}{name}/{number}{Suffix}";
 

@@ -23,10 +23,10 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
     /// <summary>The task intervals between two backups, which are five minutes by default.</summary>
     public const int Intervals = 10;
 
-    // For each coordinator, the leader epoch and the log end offset at its last backup.
-    private readonly Dictionary<(Uuid TopicId, int Partition), (int Epoch, long EndOffset)> _positionsAt = [];
+    // For each coordinator, the leader epoch, the log end offset and the ownership version at its last backup.
+    private readonly Dictionary<(Uuid TopicId, int Partition), (int Epoch, long EndOffset, int Owner)> _positionsAt = [];
 
-    private (TopicsImage, ConfigsImage, SecurityImage)? _uploaded;
+    private (TopicsImage, ConfigsImage, SecurityImage, int Owner)? _uploaded;
     private double _dueUs;
 
     // The topics that were tiered at the last backup. Only the worker uses them.
@@ -37,7 +37,7 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
         // The backups continue after the last tiered topic is deleted, so that a restore does not bring it back.
         var image = broker.Metadata.Image;
         var isUsed = _uploaded is not null || image.Topics.Find(TopicNames.RemoteLogMetadata) is not null || TieredTopics.List(image).Any();
-        var contents = (image.Topics, image.Configs, image.Security);
+        var contents = (image.Topics, image.Configs, image.Security, Tier.GetOwnershipVersion());
         if (!isUsed || !Tier.HasValidSession() || (broker.Clock.MonotonicUs < _dueUs && contents == _uploaded))
         {
             EndRound();
@@ -66,7 +66,8 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
         );
     }
 
-    private static (int, long) GetVersion(Replica replica) => (replica.State.LeaderEpoch, replica.View.LogEndOffset);
+    private (int, long, int) GetVersion(Replica replica) =>
+        (replica.State.LeaderEpoch, replica.View.LogEndOffset, Tier.GetOwnershipVersion());
 
     // Runs on a worker.
     private void WriteMetadata(MetadataImage image)

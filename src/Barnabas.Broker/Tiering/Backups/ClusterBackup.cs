@@ -12,6 +12,7 @@ namespace Barnabas.Broker.Tiering.Backups;
 /// <param name="Omitted">Descriptions of the metadata that the backup lacks.</param>
 /// <param name="Logs">The tiered partitions that the broker leads.</param>
 /// <param name="RestoredFrom">The lost cluster if a restore has written this backup, and null if a broker has.</param>
+/// <param name="HasToken">Whether its writer also stores ownership tokens.</param>
 internal sealed record ClusterBackup(
     long TimeMs,
     long MetadataMs,
@@ -21,7 +22,8 @@ internal sealed record ClusterBackup(
     byte[][] Records,
     string[] Omitted,
     LogBackup[] Logs,
-    string? RestoredFrom = null
+    string? RestoredFrom = null,
+    bool HasToken = false
 );
 
 /// <summary>A topic. Immutable.</summary>

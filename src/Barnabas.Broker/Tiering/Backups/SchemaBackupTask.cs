@@ -20,7 +20,7 @@ internal sealed class SchemaBackupTask(
     BrokerSchemas schemas
 ) : TieringTask(loop, tier, "backing up the schemas")
 {
-    private (SchemaSource?, long) _uploaded;
+    private (SchemaSource?, long EndOffset, int Owner) _uploaded;
 
     protected override void BeginRound()
     {
@@ -37,7 +37,8 @@ internal sealed class SchemaBackupTask(
     private void Upload()
     {
         var (source, state, endOffset) = schemas.Current;
-        if (source is null || _uploaded == (source, endOffset))
+        var version = (source, endOffset, Tier.GetOwnershipVersion());
+        if (source is null || _uploaded == version)
         {
             EndRound();
             return;
@@ -53,7 +54,7 @@ internal sealed class SchemaBackupTask(
             },
             Then(() =>
             {
-                _uploaded = (source, endOffset);
+                _uploaded = version;
                 EndRound();
             })
         );

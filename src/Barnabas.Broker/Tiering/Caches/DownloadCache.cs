@@ -23,7 +23,9 @@ internal sealed class DownloadCache(
 ) : IDownloadCache
 {
     private const int ChunksPerBlock = 4;
-    private const long AbandonedUs = 10_000_000;
+
+    // A slow reader of several partitions takes minutes to reach its blocks.
+    private const long AbandonedUs = 300_000_000;
 
     private readonly long _maxBytes = broker.Config.Long("rsm.config.fetch.chunk.cache.size"),
         _retentionMs = broker.Config.Long("rsm.config.fetch.chunk.cache.retention.ms"),

@@ -43,12 +43,17 @@ internal sealed class RemoteCache(long maxBytes, ITierWorkers workers, Loop loop
     private long MinEntryBytes => maxBytes / MaxEntries;
 
     /// <inheritdoc/>
-    public ReadResult Get(TieredReplica replica, in RemoteItem item, out object? value)
+    public ReadResult Get(TieredReplica replica, in RemoteItem item, out object? value, bool mayRequest = true)
     {
         lock (_entries)
         {
             value = null;
             var entry = _entries.GetValueOrDefault(item.Key);
+            if (entry is null && !mayRequest)
+            {
+                return ReadResult.NotRequested;
+            }
+
             if (entry is null || (entry is { IsLoading: false } && clock.MonotonicUs - entry.FailedUs >= RetryUs))
             {
                 if (!TryMakeRoom(item, isReadAhead: false))
@@ -125,7 +130,7 @@ internal sealed class RemoteCache(long maxBytes, ITierWorkers workers, Loop loop
     {
         var targetBytes = (isReadAhead ? maxBytes * 3 / 4 : maxBytes) - Math.Max(item.SizeBytes, MinEntryBytes);
         Evict(_consumed, Math.Min(targetBytes, maxBytes / 2), minIdleUs: 0);
-        Evict(_awaited, targetBytes, isReadAhead ? StalledUs : ProtectedUs);
+        Evict(_awaited, targetBytes, isReadAhead ? IdleUs : ProtectedUs);
 
         // A read needs a chunk and its indexes together, so neither kind may exclude the other. A chunk can also exceed the whole cache.
         var mayExceed = item.Key.Kind == RemoteItemKind.Chunk ? _chunkBytes <= maxBytes / 2 : _loadingCount < MaxEntries;

@@ -22,6 +22,9 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
     public TopicImage? Topic => broker.Metadata.Image.Topics.Find(TopicNames.RemoteLogMetadata);
 
     /// <inheritdoc/>
+    public bool Exists => Topic is not null;
+
+    /// <inheritdoc/>
     public void Read(RemotePartition partition, Action<RemoteSegments, Exception?> done) =>
         Post(() =>
         {

@@ -7,6 +7,7 @@ using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Broker.Tiering.MetadataTopic;
@@ -29,9 +30,16 @@ internal sealed class RemoteMetadataReader(
         _served;
     private long _snapshotOffset;
 
+    // The leader epoch in which the topic was last known to have the replayed records.
+    private int _verifiedEpoch = -1;
+
     public Uuid TopicId => topicId;
 
-    private RemoteMetadataState State => field ??= LoadSnapshot() ?? new RemoteMetadataState(topicId);
+    private RemoteMetadataState State
+    {
+        get => field ??= LoadSnapshot() ?? new RemoteMetadataState(topicId);
+        set;
+    }
 
     private string Name => $"{TopicNames.RemoteLogMetadata}-{partition}";
 
@@ -58,10 +66,12 @@ internal sealed class RemoteMetadataReader(
         }
 
         var source = new LeaderReader(broker, dependencies.Brokers, topic, partition, post);
-        source.FindOffset(SpecialOffsets.Latest, (error, endOffset) => OnEndOffset(source, error, endOffset));
+        source.FindOffset(SpecialOffsets.Latest, (error, endOffset) =>
+            OnEndOffset(source, topic.Partitions[partition].LeaderEpoch, error, endOffset)
+        );
     }
 
-    private void OnEndOffset(LeaderReader source, ErrorCode error, long endOffset)
+    private void OnEndOffset(LeaderReader source, int leaderEpoch, ErrorCode error, long endOffset)
     {
         if (error != ErrorCode.None)
         {
@@ -69,9 +79,36 @@ internal sealed class RemoteMetadataReader(
             return;
         }
 
-        // The topic has lost records, and will reuse their offsets. What they said is still true, so the state stays.
-        State.NextOffset = endOffset < State.NextOffset ? 0 : State.NextOffset;
-        Fetch(source, endOffset);
+        if (leaderEpoch == _verifiedEpoch || State.NextOffset == 0 || endOffset < State.NextOffset)
+        {
+            Continue(hasLostRecords: endOffset < State.NextOffset);
+            return;
+        }
+
+        source.Fetch(State.NextOffset - 1, (failure, bytes) =>
+        {
+            if (RecordBatchHeader.TryRead(bytes, out var batch))
+            {
+                Continue(hasLostRecords: (batch.NextOffset, batch.Crc) != (State.NextOffset, State.LastCrc));
+            }
+            else
+            {
+                FailAt(State.NextOffset - 1, failure);
+            }
+        });
+
+        // A leader that remembered the lost segments would never add them to the topic again for the other replicas.
+        void Continue(bool hasLostRecords)
+        {
+            if (hasLostRecords)
+            {
+                broker.Log.Warn("tiering", $"{Name} has lost records; the leaders of the tiered partitions rebuild them from the store");
+                State = new(topicId);
+            }
+
+            _verifiedEpoch = leaderEpoch;
+            Fetch(source, endOffset);
+        }
     }
 
     private void Fetch(LeaderReader source, long endOffset)
@@ -112,9 +149,12 @@ internal sealed class RemoteMetadataReader(
         }
         else
         {
-            Fail($"{(error == ErrorCode.None ? "no record" : error.ProtocolName())} at offset {before}");
+            FailAt(before, error);
         }
     }
+
+    private void FailAt(long offset, ErrorCode error) =>
+        Fail($"{(error == ErrorCode.None ? "no record" : error.ProtocolName())} at offset {offset}");
 
     private void Fail(string reason) => EndPass(new TieredStorageException($"cannot read {Name}: {reason}"));
 

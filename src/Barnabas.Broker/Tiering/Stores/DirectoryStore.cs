@@ -103,13 +103,16 @@ internal sealed class DirectoryStore(IDisk disk, string root) : IObjectStore
         });
 
     /// <inheritdoc/>
-    public IEnumerable<(string Key, long Length)> List(string folder) =>
+    public IEnumerable<(string Key, long Length)> List(string folder) => List(folder, _ => true);
+
+    /// <inheritdoc/>
+    public IEnumerable<(string Key, long Length)> List(string folder, Predicate<string> isRelevant) =>
         Call(() =>
             {
                 RequireRoot();
                 return disk.DirectoryExists(GetPath(folder)) ? disk.List(GetPath(folder)) : [];
             })
-            .Where(entry => entry.IsDirectory || !entry.Name.EndsWith(PartialSuffix, StringComparison.Ordinal))
+            .Where(entry => entry.IsDirectory ? isRelevant(entry.Name) : !entry.Name.EndsWith(PartialSuffix, StringComparison.Ordinal))
             .SelectMany(entry => entry.IsDirectory ? List($"{folder}{entry.Name}/") : [(folder + entry.Name, entry.Length)]);
 
     /// <inheritdoc/>

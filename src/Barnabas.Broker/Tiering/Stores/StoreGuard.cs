@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using System.Text;
-using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Features;
+using Barnabas.Broker.Tiering.Ownership;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Topics;
 
@@ -13,11 +12,19 @@ namespace Barnabas.Broker.Tiering.Stores;
 /// Verifies that the store belongs to this cluster, and that all brokers see the same one. Thread-safe; blocks, and throws <see
 /// cref="TieredStorageException"/>.
 /// </summary>
-internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies dependencies, StoreKeys keys)
+internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies dependencies, StoreKeys keys, StoreOwnership ownership)
 {
     // The registrations whose proofs this broker has seen.
     private ImmutableHashSet<string> _proven = [];
-    private volatile bool _hasSeenClaim;
+    private volatile bool _hasSeenClaim,
+        _hasRecords,
+        _isReachable = true;
+
+    /// <summary>Whether the log directories were marked at the last check, which shows that they are not new.</summary>
+    public bool HasRecords => _hasRecords;
+
+    /// <summary>Whether the last check has found the store.</summary>
+    public bool IsReachable => _isReachable;
 
     private IObjectStore Store => dependencies.Store;
 
@@ -27,14 +34,15 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
         VerifyProofs();
     }
 
-    /// <summary>Updates the markers of the log directories, writes this broker's proof of access, and verifies the store.</summary>
+    /// <summary>Updates the markers of the log directories, writes this broker's token and proof, and verifies the store.</summary>
     public void Maintain()
     {
         dependencies.Files.Update(() => TieredTopics.List(broker.Metadata.Image).Any());
         VerifyOwner();
+        ownership.Advance();
         if (broker.Metadata.Image.Brokers.Find(broker.Config.NodeId) is { } self && !ReadProof(self))
         {
-            Write(GetProofKey(self), GetProof(self));
+            Store.WriteText(GetProofKey(self), GetProof(self));
         }
 
         VerifyProofs();
@@ -45,18 +53,44 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
 
     private string GetProofKey(BrokerImage registration) => $"{keys.Brokers}{registration.Id}";
 
+    /// <summary>Throws unless this cluster may change the store.</summary>
+    public void VerifyOwner()
+    {
+        if (!IsOwner())
+        {
+            throw ownership.Describe();
+        }
+    }
+
+    /// <summary>Returns false if another cluster with the same ID owns the store, and throws for any other obstacle.</summary>
+    public bool IsOwner()
+    {
+        try
+        {
+            VerifyClaim();
+            _isReachable = true;
+        }
+        catch (TieredStorageException)
+        {
+            _isReachable = false;
+            throw;
+        }
+
+        return ownership.IsOwner();
+    }
+
     /// <summary>
     /// Claims an unused store, and throws if it is not this cluster's. Two clusters that claim it at the same time cannot both miss the
     /// other's object. This needs no conditional write, which directories and some stores lack.
     /// </summary>
-    public void VerifyOwner()
+    private void VerifyClaim()
     {
-        var hasRecords = dependencies.Files.FindMarker() is not null;
+        var hasRecords = _hasRecords = dependencies.Files.FindMarker() is not null;
         var hasClaimed = _hasSeenClaim || hasRecords;
         var owners = keys.ListOwners(Store);
         if (owners.Count == 0 && !hasClaimed)
         {
-            Write(keys.Owners + dependencies.ClusterId, "");
+            Store.WriteText(keys.Owners + dependencies.ClusterId, "");
             owners = keys.ListOwners(Store);
         }
 
@@ -92,12 +126,5 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
         return _proven.Contains(proof);
     }
 
-    private bool ReadProof(BrokerImage registration)
-    {
-        var key = GetProofKey(registration);
-        Span<byte> bytes = stackalloc byte[64];
-        return Store.FindLength(key) > 0 && Encoding.UTF8.GetString(bytes[..Store.Read(key, 0, bytes)]) == GetProof(registration);
-    }
-
-    private void Write(string key, string text) => Store.Put(key, new MemorySource(Encoding.ASCII.GetBytes(text)), text.Length);
+    private bool ReadProof(BrokerImage registration) => Store.FindText(GetProofKey(registration)) == GetProof(registration);
 }

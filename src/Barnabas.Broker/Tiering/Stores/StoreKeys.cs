@@ -17,11 +17,20 @@ internal sealed class StoreKeys(BrokerConfig config)
     /// <summary>The folder with a subfolder for the backups of each cluster that has owned the prefix.</summary>
     public string Backups => $"{Prefix}barnabas/backups/";
 
+    /// <summary>The folder with a subfolder for the ownership tokens of each cluster ID.</summary>
+    public string Tokens => $"{Prefix}barnabas/tokens/";
+
+    /// <summary>The folder with a subfolder for the earlier backups of each cluster ID.</summary>
+    public string Generations => $"{Prefix}barnabas/generations/";
+
+    /// <summary>The folder with the time of each deletion of a topic whose objects are still kept.</summary>
+    public string Deletions => $"{Prefix}barnabas/deletions/";
+
     /// <summary>The folder for the temporary objects of <c>barnabas tier check</c>.</summary>
     public string Checks => $"{Prefix}barnabas/checks/";
 
     /// <summary>Returns the IDs of the clusters that claim the prefix. Blocks.</summary>
-    public List<string> ListOwners(IObjectStore store) => [.. store.List(Owners).Select(each => each.Key[Owners.Length..])];
+    public List<string> ListOwners(IObjectStore store) => store.ListNames(Owners);
 
     /// <summary>Throws unless a cluster is the only owner. A cluster with tiered records would lose them by changing its prefix.</summary>
     public void VerifyOwner(IObjectStore store, List<string> owners, string clusterId, bool hasRecords)

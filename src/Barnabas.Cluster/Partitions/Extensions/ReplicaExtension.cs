@@ -23,6 +23,11 @@ public abstract class ReplicaExtension
     /// <summary>The position of the extension's factory, or -1 if it was attached directly.</summary>
     internal int FactoryIndex { get; set; } = -1;
 
+    /// <summary>
+    /// Returns whether a replica that becomes the leader must serve nothing until the extension calls <see cref="Replica.EndRecovery"/>.
+    /// </summary>
+    public virtual bool MustRecover(ReplicaState state) => false;
+
     /// <summary>Called when the partition's state or configuration changes, and once on attachment.</summary>
     public abstract void OnStateChanged(ReplicaState state);
 

@@ -53,6 +53,8 @@ public readonly struct ReplicaExtensions
         return extended;
     }
 
+    internal bool MustRecover(ReplicaState state) => Array.Exists(_all, extension => extension.MustRecover(state));
+
     internal void OnStateChanged(ReplicaState state)
     {
         foreach (var extension in _all)

@@ -16,7 +16,7 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
     private const int MaxIntervals = 120;
 
     private (int LeaderEpoch, LogGeneration? Generation) _source;
-    private (RemoteSegments? Segments, long StartOffset) _contents;
+    private (RemoteSegments? Segments, long StartOffset, int Owner) _contents;
     private SegmentCatalog? _stored;
     private ulong _series;
     private long _sinceUs;
@@ -44,8 +44,8 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
         }
 
         var view = owner.Replica.View;
-        var contents = (owner.Segments, view.LogStartOffset);
-        if (_stored is not null && contents == _contents && owner.Loop.NowUs < _dueUs)
+        var contents = (owner.Segments, view.LogStartOffset, Tier.GetOwnershipVersion());
+        if (owner.IsRebuilding || (_stored is not null && contents == _contents && owner.Loop.NowUs < _dueUs))
         {
             EndRound();
             return;
@@ -70,7 +70,7 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
     {
         var previous = Tier.Catalogs.ReadCatalog(owner.Partition.TopicId, owner.Partition.Index);
         var catalog = SegmentCatalog.Create(owner.Partition.Topic, _series, view, segments.All, previous);
-        if (!catalog.IsSameAs(previous))
+        if (!catalog.IsSameAs(previous) || previous!.IsForeign(Tier.GetLineage()))
         {
             Tier.VerifyOwner();
             if (!Tier.HasValidSession() || owner.Replica.CheckLeader(_source.LeaderEpoch) != ErrorCode.None)
@@ -78,7 +78,7 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
                 return null;
             }
 
-            Tier.Catalogs.Write(owner.Partition, catalog);
+            Tier.Catalogs.Write(owner.Partition, catalog with { Timeline = Tier.GetLineage().Current?.Id });
         }
 
         return catalog;

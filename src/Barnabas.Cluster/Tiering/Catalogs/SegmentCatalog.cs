@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
@@ -21,12 +22,15 @@ public sealed record SegmentCatalog(string Topic, long StartOffset, EpochEntry[]
     // One would link the manifests. The others bridge lost ones.
     private const int MaxSeriesPerManifest = 16;
 
+    /// <summary>The ID of the writer's timeline, or null if it is unknown. A previous owner of the store has other timelines.</summary>
+    public string? Timeline { get; init; }
+
     /// <summary>Describes the log of the leader that uploads <paramref name="series"/>.</summary>
     public static SegmentCatalog Create(string topic, ulong series, LogView view, RemoteSegment[] segments, SegmentCatalog? previous)
     {
-        // A restore is the only way to recover from the loss of the metadata topic, so that loss must not spread to the catalog.
+        // Lost metadata is rebuilt from the catalog, so that loss must not spread to it.
         var inferredEnd =
-            previous is not null && segments.TakeLast(1).All(previous.Lists)
+            previous is not null && previous.Continues(segments)
                 ? new RemoteRanges(segments, view.Epochs).ListHoles(view.LogStartOffset, view.LocalLogStartOffset).LastOrDefault().End
                 : 0;
         var ends = segments
@@ -37,6 +41,15 @@ public sealed record SegmentCatalog(string Topic, long StartOffset, EpochEntry[]
             .DistinctBy(end => end.Series);
         return new(topic, view.LogStartOffset, [.. view.Epochs.Entries], [.. ends], inferredEnd);
     }
+
+    /// <summary>Returns <see cref="Epochs"/> as a history.</summary>
+    public LeaderEpochs GetHistory() => Epochs.Aggregate(LeaderEpochs.Empty, (all, next) => all.With(next.Epoch, next.StartOffset));
+
+    /// <summary>Returns whether the catalog describes the history that the remote metadata lists, as far as that has segments.</summary>
+    public bool Continues(RemoteSegment[] segments) => segments.TakeLast(1).All(Lists);
+
+    /// <summary>Returns whether another cluster with the same ID has written the catalog.</summary>
+    public bool IsForeign(ClusterLineage lineage) => Timeline is not null && lineage.FindEnd(Timeline) < 0;
 
     /// <summary>Returns whether the catalog lists a segment.</summary>
     public bool Lists(RemoteSegment segment) =>

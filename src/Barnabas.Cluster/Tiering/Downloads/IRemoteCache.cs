@@ -37,7 +37,7 @@ public interface IRemoteCache
     /// Returns an item, or starts loading it and later wakes the replica's readers. The caller must release the memory of a <see
     /// cref="RemoteChunk"/>.
     /// </summary>
-    ReadResult Get(TieredReplica replica, in RemoteItem item, out object? value);
+    ReadResult Get(TieredReplica replica, in RemoteItem item, out object? value, bool mayRequest = true);
 
     /// <summary>Starts loading an item if that displaces nothing that a reader needs.</summary>
     void ReadAhead(TieredReplica replica, in RemoteItem item);

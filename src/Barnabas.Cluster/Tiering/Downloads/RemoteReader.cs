@@ -122,7 +122,8 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
     // Returns null if the range has no further batch.
     private ReadResult? ReadSegment(LogView view, RemoteRanges ranges, RemoteRange remote, in ReadRange range, ref LogSlice slice)
     {
-        var result = Cache.Get(owner, DescribeIndex(remote.Segment), out var value);
+        var mayRequest = range.Load != RemoteLoad.None;
+        var result = Cache.Get(owner, DescribeIndex(remote.Segment), out var value, mayRequest);
         if (value is not ChunkIndex index)
         {
             return result;
@@ -131,8 +132,8 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
         var end = Math.Min(remote.End, view.GetOffset(range.Limit));
         for (var number = index.Find(range.Offset); number < index.Count && number <= index.Find(end - 1); number++)
         {
-            var item = DescribeChunk(remote.Segment, index, number);
-            result = Cache.Get(owner, item, out value);
+            var item = DescribeChunk(remote.Segment, index, number, range.Load);
+            result = Cache.Get(owner, item, out value, mayRequest);
             if (value is not RemoteChunk chunk)
             {
                 return result;
@@ -171,7 +172,10 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
                 if (batches.Position + batches.Length == chunk.Bytes.Length)
                 {
                     Cache.OnConsumed(item.Key);
-                    ReadAhead(ranges, remote, view.LocalLogStartOffset, index, number + 1);
+                    if (range.Load == RemoteLoad.Ahead)
+                    {
+                        ReadAhead(ranges, remote, view.LocalLogStartOffset, index, number + 1);
+                    }
                 }
 
                 slice = chunk.CreateSlice(batches, aborted);
@@ -205,7 +209,7 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
         // The download cache may block, so its read-ahead starts on the worker.
         void Load(RemoteRange range, ChunkIndex chunks, int number)
         {
-            var item = DescribeChunk(range.Segment, chunks, number);
+            var item = DescribeChunk(range.Segment, chunks, number, RemoteLoad.Ahead);
             Cache.ReadAhead(owner, item with { Load = LoadWithDownloads });
 
             object? LoadWithDownloads()
@@ -324,8 +328,8 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
     private RemoteItem DescribeIndex(RemoteSegment segment) =>
         new(new(segment.Id, RemoteItemKind.ChunkIndex), 0, () => Objects.ReadChunkIndex(segment));
 
-    private RemoteItem DescribeChunk(RemoteSegment segment, ChunkIndex index, int number) =>
+    private RemoteItem DescribeChunk(RemoteSegment segment, ChunkIndex index, int number, RemoteLoad load) =>
         new(new(segment.Id, RemoteItemKind.Chunk, number), index.GetLength(number), () =>
-            Objects.ReadChunk(segment, index, number, owner.Tier.Downloads)
+            Objects.ReadChunk(segment, index, number, load == RemoteLoad.Ahead ? owner.Tier.Downloads : null)
         );
 }

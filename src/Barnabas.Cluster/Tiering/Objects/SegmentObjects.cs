@@ -15,7 +15,7 @@ public sealed record InspectedSegment(RemoteSegment Segment, LeaderEpochs Histor
 
 /// <summary>
 /// Writes, validates and reads the three objects of remote segments. Every method blocks, and throws a <see cref="TieredStorageException"/>
-/// that names the object. Immutable.
+/// that names the object. Thread-safe.
 /// </summary>
 /// <param name="store">The store.</param>
 /// <param name="prefix">The text before every key.</param>
@@ -28,6 +28,11 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     public const string LogSuffix = ".log",
         IndexesSuffix = ".indexes",
         ManifestSuffix = ".rsm-manifest";
+
+    private long _downloadedBytes;
+
+    /// <summary>The bytes of segments, indexes and manifests that the store has sent.</summary>
+    public long DownloadedBytes => Volatile.Read(ref _downloadedBytes);
 
     /// <summary>The cluster that new manifests name.</summary>
     public string? ClusterId { get; init; }
@@ -43,6 +48,11 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
         [GetKey(segment, ManifestSuffix), GetKey(segment, IndexesSuffix), GetKey(segment, LogSuffix)];
 
     internal Dictionary<string, long> List(RemotePartition partition) => store.List(GetFolder(partition)).ToDictionary();
+
+    internal bool HasManifest(RemoteSegment segment) => store.FindLength(GetKey(segment, ManifestSuffix)) is not null;
+
+    /// <inheritdoc cref="IObjectStore.VerifyPermanent"/>
+    internal void VerifyPermanent(RemoteSegment segment) => store.VerifyPermanent(GetKey(segment, LogSuffix));
 
     internal void Put(RemoteSegment segment, SegmentUpload upload, long nowMs, SeriesEnd[] predecessors)
     {
@@ -214,6 +224,13 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
         }
     }
 
+    private int Download(string key, long position, Span<byte> buffer)
+    {
+        var count = store.Read(key, position, buffer);
+        Interlocked.Add(ref _downloadedBytes, count);
+        return count;
+    }
+
     private string GetFolder(RemotePartition partition) => $"{prefix}{partition.Topic}-{partition.TopicId}/{partition.Index}/";
 
     private SegmentManifest ParseManifest(RemoteSegment segment) => SegmentManifest.Parse(ReadManifest(segment), segment);
@@ -238,7 +255,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     private byte[] ReadManifest(RemoteSegment segment)
     {
         using var bytes = new ByteWriter();
-        var length = store.Read(GetKey(segment, ManifestSuffix), 0, bytes.Take(SegmentManifest.MaxBytes));
+        var length = Download(GetKey(segment, ManifestSuffix), 0, bytes.Take(SegmentManifest.MaxBytes));
         return bytes.Written[..length].ToArray();
     }
 
@@ -260,7 +277,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
 
     private void ReadExactly(RemoteSegment segment, string suffix, long position, Span<byte> buffer)
     {
-        if (!buffer.IsEmpty && store.Read(GetKey(segment, suffix), position, buffer) < buffer.Length)
+        if (!buffer.IsEmpty && Download(GetKey(segment, suffix), position, buffer) < buffer.Length)
         {
             throw Describe(segment, suffix, $"it ends before byte {position + buffer.Length}");
         }

@@ -13,7 +13,7 @@ namespace Barnabas.Cluster.Tiering.Segments;
 /// <param name="topicId">The ID of the metadata topic.</param>
 public sealed class RemoteMetadataState(Uuid topicId)
 {
-    private const sbyte SnapshotVersion = 0;
+    private const sbyte SnapshotVersion = 1;
 
     private static readonly Comparer<RemoteSegment> Order = Comparer<RemoteSegment>.Create(
         (first, second) => (first.StartOffset, first.Id).CompareTo((second.StartOffset, second.Id))
@@ -25,7 +25,10 @@ public sealed class RemoteMetadataState(Uuid topicId)
     public Uuid TopicId => topicId;
 
     /// <summary>The offset of the next record to replay.</summary>
-    public long NextOffset { get; set; }
+    public long NextOffset { get; private set; }
+
+    /// <summary>The CRC of the batch before <see cref="NextOffset"/>, which shows whether the topic still has that batch.</summary>
+    public uint LastCrc { get; private set; }
 
     public int SegmentCount => _segments.Count;
 
@@ -42,7 +45,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
             throw new MalformedException("the checksum or the version is wrong");
         }
 
-        var state = new RemoteMetadataState(reader.ReadUuid()) { NextOffset = reader.ReadInt64() };
+        var state = new RemoteMetadataState(reader.ReadUuid()) { NextOffset = reader.ReadInt64(), LastCrc = reader.ReadUInt32() };
         while (reader.Remaining > 0)
         {
             state.Apply(ref reader);
@@ -51,7 +54,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
         return state;
     }
 
-    /// <summary>Returns a CRC-32C, a version, the topic ID, the next offset, and a record for each segment.</summary>
+    /// <summary>Returns a CRC-32C, a version, the topic ID, the next offset, the last CRC, and a record for each segment.</summary>
     public byte[] CreateSnapshot()
     {
         using var writer = new ByteWriter();
@@ -59,6 +62,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
         writer.WriteInt8(SnapshotVersion);
         writer.WriteUuid(topicId);
         writer.WriteInt64(NextOffset);
+        writer.WriteUInt32(LastCrc);
         foreach (var segment in _partitions.Values.SelectMany(each => each.Segments.Append(each.LastDeleted)).OfType<RemoteSegment>())
         {
             RemoteSegmentCodec.Describe(segment, brokerId: -1, nowMs: -1).Write(writer);
@@ -97,7 +101,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
                     onSkipped(offset, e);
                 }
             },
-            batch => NextOffset = batch.NextOffset
+            batch => (NextOffset, LastCrc) = (batch.NextOffset, batch.Crc)
         );
 
     private void Apply(ref ByteReader reader)

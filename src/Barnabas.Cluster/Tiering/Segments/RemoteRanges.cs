@@ -109,7 +109,7 @@ public sealed class RemoteRanges
         var end = GetHoleEnd(offset, view.LocalLogStartOffset);
         return new(
             $"{TopicNames.RemoteLogMetadata} lists no segment for the offsets {offset} to {end - 1}. "
-                + $"If they are lost for good, delete the records before offset {end}"
+                + $"The leader searches the store for them. Only if their objects are lost for good, delete the records before offset {end}"
         );
     }
 

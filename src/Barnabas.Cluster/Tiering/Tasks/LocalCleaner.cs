@@ -49,11 +49,6 @@ internal sealed class LocalCleaner(TieredReplica owner)
                     return;
                 }
 
-                if (retention.RollsActive && !config.IsCopyDisabled && Replica.View.ActiveSegmentOffset == view.ActiveSegmentOffset)
-                {
-                    owner.ChangeLog(log => log.Roll(owner.Loop.NowWallMs));
-                }
-
                 if (retention is { Plan: { } plan, MissingSnapshot: null })
                 {
                     Verify(view, ranges, plan.EndOffset, () => Delete(retention, view, config));

@@ -46,6 +46,13 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
                                 ],
                                 sizes
                             );
+
+                            // A lifecycle rule can apply to only some folders or sizes.
+                            if (after.All.MaxBy(segment => segment.SizeBytes) is { } largest)
+                            {
+                                Tier.Objects.VerifyPermanent(largest);
+                            }
+
                             return sizes.Keys.Except(before.Concat(after.All).SelectMany(Tier.Objects.GetKeys)).Count();
                         },
                         OnCompared

@@ -41,7 +41,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         _isCopied = false;
         var replica = owner.Replica;
         var view = replica.View;
-        if (!owner.IsLeader || replica.State.Config.Tiering is not { IsCopyDisabled: false } config)
+        if (!owner.IsLeader || owner.IsRebuilding || replica.State.Config.Tiering is not { IsCopyDisabled: false } config)
         {
             EndRound();
             return;
@@ -186,6 +186,8 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
 
         try
         {
+            // An upload over a slow link is not a stall while it keeps reading.
+            upload.OnRead = () => Tier.Workers.RenewDeadline(segment.SizeBytes);
             Tier.Objects.Put(segment, upload, nowMs, catalog.ListPredecessors(segment));
         }
         finally

@@ -83,6 +83,26 @@ public sealed class S3StoreTests : IDisposable
         Assert.Equal(100, store.FindLength(_key));
     }
 
+    [PeerFact(Need.S3)]
+    public void Transfers_that_make_progress_outlast_the_timeout()
+    {
+        using var store = Open("rsm.config.storage.s3.api.call.timeout=4000");
+        _proxy.OnBlock = () => Thread.Sleep(35);
+        _proxy.Respond = request => S3Proxy.CreateResponse(200, new string('a', request.Is("GET") ? 8 << 20 : 0));
+        var bytes = Put(store, 8 << 20);
+        Assert.Equal(bytes.Length, store.Read(_key, 0, bytes));
+    }
+
+    [PeerFact(Need.S3)]
+    public void Stalled_part_is_repeated_without_the_other_parts()
+    {
+        using var store = Open("rsm.config.storage.s3.api.call.timeout=10000");
+        var attempts = 0;
+        _proxy.Respond = request => request.Is("PUT", "partNumber=2") && ++attempts == 1 ? [] : null;
+        Put(store, MultipartBytes);
+        Assert.Equal((MultipartBytes, 1), (store.FindLength(_key), _proxy.Requests.Count(request => request.Is("POST", "?uploads"))));
+    }
+
     [ConfigKey("rsm.config.storage.s3.api.call.timeout")]
     [PeerTheory(Need.S3)]
     [InlineData(200), InlineData(403)]

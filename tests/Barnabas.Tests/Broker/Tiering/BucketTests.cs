@@ -165,6 +165,76 @@ public sealed class BucketTests : TieredNodes
         Assert.Empty(ListBlocks());
     }
 
+    [PeerFact(Need.S3)]
+    public async Task Slow_replay_of_many_partitions_downloads_little_more_than_it_delivers()
+    {
+        var time = new SkippingTime();
+        Node.Time = time;
+        Node.RemoteChunkBytes = 1000;
+        await StartAsync("", $"{Cache}.size=200000 remote.log.manager.task.interval.ms=500", partitions: 24);
+        await SetAsync("internal.segment.bytes=12000 local.retention.bytes=0");
+        GetPartitions(24).ForEach(partition => partition.Write(new string('a', 13), bytes: 900));
+        Polling.Until(() => GetPartitions(24).TrueForAll(partition => partition.LocalStart == 12));
+
+        // Some clients use no session, and shuffle their partitions.
+        var positions = Enumerable
+            .Range(0, 24)
+            .Select(index => new FetchRequest.FetchPartition { Partition = index, PartitionMaxBytes = 1000 })
+            .ToArray();
+        var random = new Random(1);
+        var delivered = 0;
+        while (delivered < 70_000)
+        {
+            random.Shuffle(positions);
+            var request = new FetchRequest
+            {
+                MaxWaitMs = 600_000,
+                MinBytes = 1,
+                Topics = [new() { Topic = "t", Partitions = [.. positions] }],
+            };
+            foreach (var (position, result) in positions.Zip(Partition.Call<FetchResponse>(request, 12).Responses[0].Partitions))
+            {
+                delivered += result.Records!.Length;
+                position.FetchOffset += Math.Sign(result.Records.Length);
+            }
+
+            time.Skip(seconds: 1);
+        }
+
+        Assert.InRange(Store.SegmentBytes, delivered * 0.9, delivered * 1.3);
+    }
+
+    [PeerTheory(Need.S3)]
+    [InlineData("barnabas/", "checking the lifecycle rules"), InlineData(".log", "auditing the objects of t-0")]
+    public async Task Lifecycle_rule_is_reported_before_it_deletes(string keys, string task)
+    {
+        const string Header = "\r\nx-amz-expiration: expiry-date=\"Fri, 01 Jan 2100 00:00:00 GMT\", rule-id=\"old\"\r\n\r\n";
+        await StartWithHistoryAsync();
+        _proxy.Respond = request =>
+            request.Is("HEAD", keys)
+                ? Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(request.Forward()).Replace("\r\n\r\n", Header))
+                : null;
+        await RestartAsync();
+        AwaitFailure(task);
+        AssertFails("on 2100-01-01", Run("tier status"));
+        Assert.Equal(keys == "barnabas/", RunOffline(Node, "check").Errors.Contains("a lifecycle rule"));
+    }
+
+    [PeerFact(Need.S3)]
+    public async Task Restore_continues_after_the_store_has_throttled_it()
+    {
+        await StartWithHistoryAsync();
+        var backups = Store.Count("Put", "brokers/1.v1");
+        Polling.Until(() => Store.Count("Put", "brokers/1.v1") > backups + 1);
+        await Node.Stop();
+        Directory.Delete(Node.Data, recursive: true);
+        var rejections = 0;
+        _proxy.Respond = request =>
+            request.Is("GET", $"{2:D20}") && ++rejections <= 3 ? S3Proxy.CreateResponse(503, "<Error><Code>SlowDown</Code></Error>") : null;
+        var result = RunOffline(Node, "restore");
+        Assert.Matches("t +0 +0 +6 ", result.Output + result.Errors);
+    }
+
     // A backup is compressed JSON, with metadata records in Base64.
     private static string Decode(byte[] body)
     {

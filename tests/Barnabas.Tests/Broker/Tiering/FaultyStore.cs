@@ -11,6 +11,10 @@ internal sealed class FaultyStore : IObjectStore
     private IObjectStore _inner = null!;
     private volatile Fault? _fault;
     private int _stalled;
+    private long _segmentBytes;
+
+    /// <summary>The bytes of segments that have been read.</summary>
+    public long SegmentBytes => Volatile.Read(ref _segmentBytes);
 
     public string Location => _inner.Location;
 
@@ -19,6 +23,9 @@ internal sealed class FaultyStore : IObjectStore
 
     /// <summary>Deletions of keys that contain this text fail, regardless of the other faults.</summary>
     public string? DeniedDeletions { get; set; }
+
+    /// <summary>Like <see cref="DeniedDeletions"/>, for listings.</summary>
+    public string? DeniedListings { get; set; }
 
     public IObjectStore Wrap(IObjectStore inner)
     {
@@ -38,7 +45,12 @@ internal sealed class FaultyStore : IObjectStore
 
     public void Put(string key, IByteSource source, long length) => Intercept(key).Put(key, source, length);
 
-    public int Read(string key, long position, Span<byte> buffer) => Intercept(key).Read(key, position, buffer);
+    public int Read(string key, long position, Span<byte> buffer)
+    {
+        var count = Intercept(key).Read(key, position, buffer);
+        Interlocked.Add(ref _segmentBytes, key.EndsWith(".log", StringComparison.Ordinal) ? count : 0);
+        return count;
+    }
 
     public long? FindLength(string key) => Intercept(key).FindLength(key);
 
@@ -46,12 +58,23 @@ internal sealed class FaultyStore : IObjectStore
 
     public IEnumerable<(string Key, long Length)> List(string folder) => Intercept(folder).List(folder);
 
+    public void VerifyPermanent(string key) => Intercept(key).VerifyPermanent(key);
+
     public void Dispose() => _inner.Dispose();
 
     private IObjectStore Intercept(string key, [CallerMemberName] string call = "")
     {
         _calls.Enqueue((call, key));
-        if (call == nameof(Delete) && DeniedDeletions is { } denied && key.Contains(denied))
+        if (
+            call switch
+            {
+                nameof(Delete) => DeniedDeletions,
+                nameof(List) => DeniedListings,
+                _ => null,
+            }
+                is { } denied
+            && key.Contains(denied)
+        )
         {
             throw new TieredStorageException("injected denial");
         }

@@ -27,6 +27,7 @@ public sealed class LastCopyTests : TieredNodes
         Polling.Until(() => Partition.LocalStart == 6);
         if (losesMetadata)
         {
+            Store.DeniedListings = "/0/";
             await Node.Stop();
             Array.ForEach(Directory.GetFiles(Node.At($"data/{MetadataTopic}-0"), "0*"), File.Delete);
             await Node.Start();
@@ -50,7 +51,7 @@ public sealed class LastCopyTests : TieredNodes
     public async Task Follower_fetches_the_part_of_a_segment_that_an_unclean_election_has_left()
     {
         await StartWithHistoryAsync(OneMetadataReplica);
-        var (second, third) = (await JoinAsync(), await JoinAsync());
+        var (second, third) = (await JoinAsync(), await JoinAsync(NoLeaderRecovery));
         TieredPartition former = new(() => second.Port),
             elected = new(() => third.Port);
         await ReassignAsync(2, 3);
@@ -211,7 +212,7 @@ public sealed class LastCopyTests : TieredNodes
         await target.SetMirrorAsync($"bootstrap.servers=127.0.0.1:{Node.Port} topics=t sync.interval.ms=50");
         var copy = new TieredPartition(() => target.Nodes.GetPort(1));
         Polling.Until(() => copy.Read() == "ab");
-        await target.AwaitStatusAsync(status => status.FindNote("")?.Contains("topic t is tiered only on the source") == true);
+
         await target.SetTopicAsync("remote.storage.enable=true local.retention.ms=1");
         Polling.Until(() => copy.LocalStart == 2);
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
@@ -16,6 +17,7 @@ public abstract class TieredNodes : IAsyncDisposable
 {
     private protected const string MetadataTopic = "__remote_log_metadata";
     private protected const string OneMetadataReplica = "rlmm.config.remote.log.metadata.topic.replication.factor=1";
+    private protected const string NoLeaderRecovery = "barnabas.tier.leader.recovery.enable=false";
     private protected const long HourMs = 3_600_000;
 
     private readonly TempFolder _folder = new();
@@ -55,7 +57,8 @@ public abstract class TieredNodes : IAsyncDisposable
     private protected string BrokerSettings =>
         $"remote.log.storage.system.enable=true rsm.config.storage.root={Root} remote.log.manager.task.interval.ms=20 "
         + "rlmm.config.remote.log.metadata.topic.num.partitions=1 log.initial.task.delay.ms=0 log.retention.check.interval.ms=50 "
-        + "transaction.state.log.num.partitions=1 share.coordinator.state.topic.num.partitions=1 remote.fetch.max.wait.ms=1";
+        + "transaction.state.log.num.partitions=1 share.coordinator.state.topic.num.partitions=1 remote.fetch.max.wait.ms=1 "
+        + "barnabas.tier.deleted.topic.retention.ms=0";
 
     public virtual async ValueTask DisposeAsync()
     {
@@ -123,7 +126,29 @@ public abstract class TieredNodes : IAsyncDisposable
         return id;
     }
 
-    private protected ShellResult Run(string line) => InProcessCommands.Run([.. line.Split(' '), "--brokers", $"127.0.0.1:{Node.Port}"]);
+    private protected ShellResult Run(string line) => Run(Node, line);
+
+    private protected static ShellResult Run(TestNode node, string line) =>
+        InProcessCommands.Run([.. line.Split(' '), "--brokers", $"127.0.0.1:{node.Port}"]);
+
+    /// <summary>Waits until a node reports that it does not own the store, and returns the token in that report.</summary>
+    private protected static string AwaitToken(TestNode node) =>
+        Assert
+            .Single(
+                Polling
+                    .Retry(() => Regex.Match(Run(node, "tier status").Errors, "checking the store.*--to ([^']+)'"), match => !match.Success)
+                    .Groups[1]
+                    .Captures
+            )
+            .Value;
+
+    /// <summary>Makes a running node the owner of the store, and returns the output of the command.</summary>
+    private protected static string Transfer(TestNode node)
+    {
+        var result = RunOffline(node, "transfer", "--to", AwaitToken(node), "--execute");
+        Assert.True(result.Code == 0, result.Errors);
+        return result.Output;
+    }
 
     private protected async Task CloseAdminAsync()
     {

@@ -65,10 +65,11 @@ public sealed class TieredRecoveryTests : TieredNodes
     }
 
     [Fact]
-    public async Task Lost_metadata_fails_reads_and_deletes_nothing()
+    public async Task Lost_metadata_that_cannot_be_rebuilt_fails_reads_and_deletes_nothing()
     {
         await StartWithHistoryAsync();
         await Node.Stop();
+        Store.Fail("List", "/0/");
         Directory.Delete(Node.At($"data/{MetadataTopic}-0"), recursive: true);
         await Node.Start();
         await SetAsync("retention.bytes=1");
@@ -142,7 +143,7 @@ public sealed class TieredRecoveryTests : TieredNodes
     [Fact]
     public async Task Replica_that_has_lost_its_directory_does_not_mistake_old_copies_for_new_records()
     {
-        await StartWithHistoryAsync();
+        await StartWithHistoryAsync(NoLeaderRecovery);
         await Node.Stop();
         Directory.Delete(Node.At("data/t-0"), recursive: true);
         await Node.Start();
@@ -164,6 +165,7 @@ public sealed class TieredRecoveryTests : TieredNodes
         Directory.Delete(Node.Data, recursive: true);
         Directory.Move(Node.At("backup"), Node.Data);
         await Node.Start();
+        Transfer(Node);
         Partition.Write("WXYZ");
         Polling.Until(() => Partition.LocalStart == 10);
         Assert.Equal("abcdefgWXYZ", Partition.Read());

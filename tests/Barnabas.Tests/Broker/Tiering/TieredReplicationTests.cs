@@ -3,10 +3,8 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Messages;
 using Barnabas.Operations.Mirroring;
-using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.App.Commands.Mirroring;
 using Barnabas.Tests.Broker.Mirroring;
 using Barnabas.Tests.Embedded.Schedules;
 
@@ -86,7 +84,7 @@ public sealed class TieredReplicationTests : TieredNodes
     public async Task Records_that_an_unclean_election_discards_are_never_served(string sharedKeys, string newKeys, int bytes)
     {
         await StartWithHistoryAsync(OneMetadataReplica);
-        var (second, third) = (await JoinAsync(), await JoinAsync());
+        var (second, third) = (await JoinAsync(), await JoinAsync(NoLeaderRecovery));
         TieredPartition former = new(() => second.Port),
             elected = new(() => third.Port);
         await ReassignAsync(2, 3);
@@ -158,59 +156,6 @@ public sealed class TieredReplicationTests : TieredNodes
         await target.PromoteAsync();
         copy.Write("i");
         Assert.Equal("abcdefghi", copy.Read());
-    }
-
-    [Fact]
-    public async Task Failback_does_not_truncate_uploaded_records()
-    {
-        await using var east = await MirrorSite.StartAsync(BrokerSettings);
-        await using var west = await MirrorSite.StartAsync();
-        var partition = new TieredPartition(() => east.Nodes.GetPort(1));
-        await east.CreateTopicAsync(TieredPartition.Tiered);
-        partition.Write("abc");
-        await west.MirrorAsync(east);
-        await west.PromoteAsync();
-        partition.Write("de");
-        Polling.Until(() => partition.UploadedEnd == 4);
-        var limits = new DescribeStatisticsRequest
-        {
-            Kind = (sbyte)StatisticsKind.Mirrors,
-            Positions = [new() { TopicId = (await east.Admin.Topics.DescribeAsync("t")).Id }],
-        };
-        Assert.Equal(4, partition.Call<DescribeStatisticsResponse>(limits, 0).Mirrors[0].Partitions[0].CleanedOffset);
-        var source = MirrorTopicSettings.FormatSource(west.Nodes.ClusterId, (await west.Admin.Topics.DescribeAsync("t")).Id);
-        await east.SetMirrorAsync($"bootstrap.servers={west.Nodes.BootstrapServers} topics=t sync.interval.ms=50 paused=true");
-        await east.PauseAsync($"barnabas.mirror.name={MirrorSite.Mirror} barnabas.mirror.source={source}");
-        await east.SetTopicAsync("barnabas.mirror.state=truncating barnabas.mirror.ends=3");
-        Assert.Contains("in tiered storage", await east.AwaitFailureAsync());
-        Assert.Equal("abcde", partition.Read());
-    }
-
-    [Fact]
-    public async Task Failback_below_the_uploaded_end_copies_the_topic_again_and_tiers_the_copy()
-    {
-        await using var east = await Site.StartAsync([
-            .. MirrorSite.Parse(BrokerSettings).Select(each => KeyValuePair.Create(each.Key, each.Value!)),
-        ]);
-        await using var west = await Site.StartAsync();
-        TieredPartition original = new(() => east.Nodes.GetPort(1)),
-            promoted = new(() => west.Nodes.GetPort(1));
-        await east.AssertAsync("topic create t -p 1 --config remote.storage.enable=true --config local.retention.ms=1");
-        original.Write("abc");
-        await west.AssertAsync($"mirror create dr --from PLAINTEXT://{east.Address} --topics t");
-        Polling.Until(() => promoted.Read() == "abc");
-        await west.AssertAsync("mirror promote dr --idle-seconds 0 --execute");
-        promoted.Write("XYZ");
-        original.Write("de");
-        Polling.Until(() => original.LocalStart == 5);
-        var objects = ListObjects();
-
-        await east.AssertAsync(
-            $"mirror failback dr --from {west.Address} --save {Node.At("tail.jsonl")} --idle-seconds 0 --execute",
-            "saved 2 records"
-        );
-        Polling.Until(() => original.LocalStart == 6 && !objects.Any(File.Exists));
-        Assert.Equal("abcXYZ", original.Read());
     }
 
     [Fact]

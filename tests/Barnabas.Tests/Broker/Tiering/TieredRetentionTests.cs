@@ -1,5 +1,5 @@
+using System.Text.Json.Nodes;
 using Barnabas.Base;
-using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Embedded.Schedules;
 
@@ -86,6 +86,27 @@ public sealed class TieredRetentionTests : TieredNodes
         Assert.Equal(1, Partition.Write("b"));
     }
 
+    [Theory]
+    [InlineData("segment.ms=3600000"), InlineData("local.retention.ms=3600000")]
+    public async Task Active_segment_is_uploaded_by_the_clock_of_the_broker_and_its_age_is_shown(string setting)
+    {
+        var time = new SkippingTime { MovesWallClock = true };
+        Node.Time = time;
+        await StartAsync(setting);
+        Partition.Write("a", TieredPartition.NowMs - (5 * HourMs));
+        time.Skip(seconds: 2000);
+        Partition.Write("b", TieredPartition.NowMs - (5 * HourMs));
+        AwaitRounds();
+        Assert.Equal(0, Partition.UploadedEnd);
+        Assert.InRange(ReadAge(), 2000, 3599);
+
+        time.Skip(seconds: 1700);
+        Polling.Until(() => Partition.UploadedEnd == 2);
+        Assert.Equal(0, ReadAge());
+
+        long ReadAge() => (long)JsonNode.Parse(Run("tier status t -o jsonl").Output)!["unuploadedSeconds"]!;
+    }
+
     [Fact]
     public async Task DeleteRecords_inside_a_remote_segment_survives_a_restart()
     {
@@ -170,13 +191,7 @@ public sealed class TieredRetentionTests : TieredNodes
 
     private void WriteOldAndNew()
     {
-        // An expired active segment can roll at any time, so each old segment is one batch.
-        foreach (var keys in "abcd".Chunk(2))
-        {
-            var records = keys.Select(key => new TextRecord($"{key}", new string(key, 400)));
-            Partition.Produce(TextRecord.Encode(records, TieredPartition.NowMs - (2 * HourMs), new BatchOptions()));
-        }
-
+        Partition.Write("abcd", TieredPartition.NowMs - (2 * HourMs));
         Partition.Write("efg");
     }
 }

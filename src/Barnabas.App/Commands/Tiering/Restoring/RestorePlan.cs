@@ -14,6 +14,15 @@ internal sealed class RestorePlan
     /// <inheritdoc cref="BackupFolder.ListLineage"/>
     public required List<string> Lineage { get; init; }
 
+    /// <summary>The backups that the plan uses.</summary>
+    public required BackupFolder Folder { get; init; }
+
+    /// <summary>The usable generations of the backups in the whole lineage, with the latest first.</summary>
+    public required List<BackupGeneration> Generations { get; init; }
+
+    /// <summary>When the store's owner last wrote a backup, even if the plan uses an earlier one.</summary>
+    public required long LastBackupMs { get; init; }
+
     /// <summary>Whether the store belongs to a restored cluster that has not written a backup yet.</summary>
     public required bool IsRepeated { get; init; }
 

@@ -21,8 +21,9 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
 {
     private readonly StoreKeys _keys = new(config);
 
+    /// <summary>Plans with a generation of the backups, or with the latest backups for null.</summary>
     /// <exception cref="TieredStorageException">The store fails, or has no usable backup.</exception>
-    public RestorePlan Create()
+    public RestorePlan Create(string? generation)
     {
         var (ownerId, backups) = FindOwner();
 
@@ -34,13 +35,38 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
             (sourceId, backups) = (restoredFrom, original);
         }
 
+        var lineage = new BackupFolder(store, _keys, ownerId).ListLineage();
+        var lastBackupMs = backups.Max(backup => (long?)backup.TimeMs) ?? 0;
+        var generations = lineage
+            .SelectMany(id => new BackupGenerations(store, _keys, id).List(), (id, found) => (ClusterId: id, Found: found))
+            .Where(each => each.Found.IsComplete)
+            .OrderByDescending(each => each.Found.TimeMs)
+            .ToList();
+        var hint = generations is []
+            ? $"check {TierSettings.PrefixKey}"
+            : $"--backup accepts {string.Join(", ", generations.Select(each => each.Found.Name))}";
+        if (generation is not null)
+        {
+            sourceId = generations.Find(each => each.Found.Name == generation).ClusterId
+                ?? throw new TieredStorageException($"{store.Location} has no generation '{generation}' of its backups; {hint}");
+            backups = new BackupFolder(store, _keys, sourceId, generation).ReadBrokers();
+        }
+
+        if (backups is [])
+        {
+            throw DescribeMissingBackup(hint);
+        }
+
         var logs = backups
             .OrderByDescending(backup => backup.TimeMs)
             .SelectMany(backup => backup.Logs)
             .DistinctBy(log => (log.TopicId, log.Partition));
         var plan = new RestorePlan
         {
-            Lineage = [.. new BackupFolder(store, _keys, ownerId).ListLineage().Prepend(sourceId).Distinct()],
+            Folder = new(store, _keys, sourceId, generation),
+            Generations = generations.ConvertAll(each => each.Found),
+            LastBackupMs = lastBackupMs,
+            Lineage = [.. lineage.Prepend(sourceId).Distinct()],
             IsRepeated = restoredFrom is not null,
             Backup = backups[0] with { TimeMs = backups.Max(backup => backup.TimeMs), Logs = [.. logs] },
         };
@@ -80,12 +106,12 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
         return plan;
     }
 
-    private void AddSchemas(RestorePlan plan)
+    private static void AddSchemas(RestorePlan plan)
     {
         if (plan.Topics.Exists(topic => topic is { Name: StateTopics.Schemas, Retention: null }))
         {
             // A record from another writer has the registry skip the IDs that may be lost.
-            var records = new BackupFolder(store, _keys, plan.SourceId).ReadSchemas();
+            var records = plan.Folder.ReadSchemas();
             plan.Schemas.AddRange(records ?? [SchemaRecord.CreateHighestId(0, "restore")]);
             plan.Losses.Add(
                 records is null
@@ -99,17 +125,14 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
     // An interrupted restore leaves two owners. The lost cluster's backup is then the one with a metadata offset.
     private (string Id, List<ClusterBackup> Backups) FindOwner()
     {
-        var sources = _keys
-            .ListOwners(store)
-            .Select(id => (Id: id, Backups: new BackupFolder(store, _keys, id).ReadBrokers()))
-            .Where(source => source.Backups.Count > 0)
-            .ToList();
+        var sources = _keys.ListOwners(store).Select(id => (Id: id, Backups: new BackupFolder(store, _keys, id).ReadBrokers())).ToList();
         return sources.Count > 0
-            ? sources.MaxBy(source => source.Backups.Max(backup => (backup.TimeMs, backup.MetadataOffset)))
-            : throw new TieredStorageException(
-                $"{store.Location} has no backup in {_keys.Backups} of a cluster that {_keys.Owners} names; check {TierSettings.PrefixKey}"
-            );
+            ? sources.MaxBy(source => source.Backups.Select(backup => (backup.TimeMs, backup.MetadataOffset)).DefaultIfEmpty().Max())
+            : throw DescribeMissingBackup($"check {TierSettings.PrefixKey}");
     }
+
+    private TieredStorageException DescribeMissingBackup(string hint) =>
+        new($"{store.Location} has no backup in {_keys.Backups} of a cluster that {_keys.Owners} names; {hint}");
 
     private void AddPartitions(RestorePlan plan, List<TopicBackup> topics, List<StoredPartition> stored, SegmentObjects objects)
     {
@@ -142,9 +165,9 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
         };
     }
 
-    private void AddPositions(RestorePlan plan, Dictionary<Uuid, TopicBackup> topicsByOldId)
+    private static void AddPositions(RestorePlan plan, Dictionary<Uuid, TopicBackup> topicsByOldId)
     {
-        var folder = new BackupFolder(store, _keys, plan.SourceId);
+        var folder = plan.Folder;
         var moved = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var topic in plan.Topics.Where(topic => topic.Name is TopicNames.ConsumerOffsets or TopicNames.ShareGroupState))
         {

@@ -35,6 +35,11 @@ internal sealed class RestoreReport(RestorePlan plan, BrokerConfig config, TextW
                 + $"{Wording.Count(quotas, "quota")}, and the offsets of {Wording.Count(groups, "group")}."
         );
         Print($"Its directories are {string.Join(", ", config.LogDirs.Union([config.MetadataLogDir]))}.");
+        if (plan.Generations is not [])
+        {
+            Print($"For earlier backups, --backup accepts {string.Join(", ", plan.Generations.Select(each => each.Name))}.");
+        }
+
         Print("");
         var table = new Table("topic", "partition", "start", "end", "segments", "size");
         foreach (var partition in plan.Partitions.Values)

@@ -120,7 +120,15 @@ internal sealed class RestoreWriter(BrokerConfig config, IObjectStore store, Res
         ConcurrentRequests.ForEach(plan.Abandoned.FindAll(each => each.Catalog is not null), each =>
             folder.Write(each.Name, each.Catalog!)
         );
-        ConcurrentRequests.ForEach([.. plan.Partitions.Values], partition => folder.Write(partition.Name, partition.History.Catalog));
+
+        // The new epoch shows that the segments after the restored end are discarded, so that the first leader does not recover them.
+        var epochs = plan.Topics.ToDictionary(topic => topic.Id, topic => topic.LeaderEpoch);
+        ConcurrentRequests.ForEach([.. plan.Partitions.Values], partition =>
+        {
+            var catalog = partition.History.Catalog;
+            var history = catalog.GetHistory().With(epochs[partition.Name.TopicId], partition.Prefix.EndOffset);
+            folder.Write(partition.Name, catalog with { Epochs = [.. history.Entries], Timeline = null });
+        });
         foreach (var ((topic, index), positions) in plan.Positions)
         {
             folder.Write(topic, index, positions);

@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log.Tiering;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Tiering.Backups;
 using Barnabas.Broker.Tiering.Stores;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Segments;
@@ -20,7 +19,7 @@ internal sealed class StoreScanner(IObjectStore store, StoreKeys keys, SegmentOb
     {
         // A directory store shortens long names, so only the topic ID at the end of a folder's name identifies it.
         var root = keys.Prefix[..(keys.Prefix.LastIndexOf('/') + 1)];
-        var lengths = store.List(root).ToDictionary();
+        var lengths = store.List(root, name => name.Length > TopicIdLength && name[^(TopicIdLength + 1)] == '-').ToDictionary();
         var manifests = (
             from key in lengths.Keys
             let path = key[root.Length..].Split('/')
@@ -62,7 +61,7 @@ internal sealed class StoreScanner(IObjectStore store, StoreKeys keys, SegmentOb
 
     private IEnumerable<StoredPartition> ReadCatalogs(List<RemotePartition> named)
     {
-        var folder = new BackupFolder(store, keys, plan.SourceId);
+        var folder = plan.Folder;
         var listed = folder.ListCatalogs();
         var cataloged = ConcurrentRequests
             .Select(listed, id => (id.TopicId, id.Index, Catalog: folder.ReadCatalog(id.TopicId, id.Index)))

@@ -13,7 +13,6 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Tiering.Backups;
-using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;
 using Barnabas.Operations.RecordSearch;
@@ -39,20 +38,29 @@ internal static class TierRestoreCommand
             Description = "Select the history of the last upload up to a time (UTC), or 'latest'. Repeat it for single topics",
             HelpName = "[TOPIC=]TIME",
         };
+        var backup = new Option<string>("--backup")
+        {
+            Description = "Use an earlier generation of the settings, schemas, offsets and catalogs, or 'latest'. The plan lists them",
+            HelpName = "NAME",
+        };
         execute.Arity = force.Arity = keepExpired.Arity = ArgumentArity.Zero;
         var command = TierCommands.CreateOffline(
             "restore",
             "Rebuild a lost cluster from its store, in the empty directories of one node",
+            retriesOutages: true,
             (config, store, arguments, parsed) =>
             {
                 ValidateNode(config, arguments);
                 var choices = new HistoryChoices(parsed.GetValue(history) ?? []);
-                var plan = new RestorePlanner(config, store, choices, parsed.GetValue(keepExpired)).Create();
+                var plan = new RestorePlanner(config, store, choices, parsed.GetValue(keepExpired)).Create(
+                    parsed.GetValue(backup) is not "latest" and var name ? name : null
+                );
                 var report = new RestoreReport(plan, config, parsed.InvocationConfiguration.Output);
                 report.PrintPlan(
                     config.Text(TierSettings.PrefixKey) is [_, ..] prefix ? $"{store.Location} (prefix {prefix})" : store.Location
                 );
                 var obstacle = FindSecurityObstacle(plan, config)
+                    ?? (parsed.GetValue(backup) is null ? FindPreviousOwner(plan, choices) : null)
                     ?? FindLongerHistory(plan, choices)
                     ?? (parsed.GetValue(force) ? null : FindSignOfLife(plan, config));
                 if (!PlanOutput.Confirm(parsed, execute))
@@ -80,6 +88,7 @@ internal static class TierRestoreCommand
         command.Add(force);
         command.Add(keepExpired);
         command.Add(history);
+        command.Add(backup);
         return command;
     }
 
@@ -120,6 +129,14 @@ internal static class TierRestoreCommand
             ? "the cluster has ACLs, which this node would not enforce; set authorizer.class.name"
             : null;
 
+    // Two owners may have given one schema ID to different schemas.
+    private static string? FindPreviousOwner(RestorePlan plan, HistoryChoices choices) =>
+        plan.Generations.FindLast(each => each.IsFromTransfer && plan.Topics.Exists(topic => choices.GetTimeMs(topic.Name) < each.TimeMs))
+            is { } previous
+            ? "--history selects records from before a transfer of the store, which the latest schemas and offsets may not match. "
+                + $"Add --backup {previous.Name} for those of the previous owner, or --backup latest"
+            : null;
+
     // Only the operator knows whether a start on old directories was intended.
     private static string? FindLongerHistory(RestorePlan plan, HistoryChoices choices)
     {
@@ -140,7 +157,7 @@ internal static class TierRestoreCommand
 
     private static string? FindSignOfLife(RestorePlan plan, BrokerConfig config) =>
         plan.IsRepeated ? "the cluster is already restored on a node that has not started; start it, or add --force to replace that restore"
-        : SystemClock.Instance.WallMs - plan.Backup.TimeMs is var ageMs
+        : SystemClock.Instance.WallMs - plan.LastBackupMs is var ageMs
         && ageMs < Math.Max(30_000.0, config.Long("remote.log.manager.task.interval.ms")) * BackupTask.Intervals * LiveBackups
             ? $"the last backup is only {ageMs / 1000} s old, so the cluster may still run; make sure that it does not, and add --force"
         : null;

@@ -14,7 +14,7 @@ public sealed class AlterConfigsHandler(AdminContext context)
     /// <inheritdoc/>
     protected override void Handle(Request request, AlterConfigsRequest message)
     {
-        // A Kafka controller deletes every cluster-wide key that the request omits, and clients do not see the backups of topic settings.
+        // A Kafka controller deletes every cluster-wide key that the request omits, and clients do not see these keys.
         if (message.Resources.Find(resource => resource is { ResourceType: (sbyte)ConfigKind.Broker, ResourceName: "" }) is { } cluster)
         {
             var listed = cluster.Configs.Select(config => config.Name).ToHashSet(StringComparer.Ordinal);
@@ -23,6 +23,10 @@ public sealed class AlterConfigsHandler(AdminContext context)
                     .Image.Configs.Backups.All.Where(backup => !listed.Contains(backup.BrokerKey))
                     .Select(backup => new AlterConfigsRequest.AlterableConfig { Name = backup.BrokerKey, Value = backup.Value })
             );
+            if (Context.Image.Lineage is { Current: not null } lineage && !listed.Contains(ClusterLineage.Key))
+            {
+                cluster.Configs.Add(new() { Name = ClusterLineage.Key, Value = $"{lineage}" });
+            }
         }
 
         base.Handle(request, message);

@@ -32,6 +32,7 @@ internal static class MixedSettings
             ["log.cleaner.backoff.ms"] = "1000",
             ["log.cleaner.dedupe.buffer.size"] = $"{2 << 20}",
             ["remote.log.storage.system.enable"] = "true",
+            ["barnabas.tier.deleted.topic.retention.ms"] = "1000",
             ["remote.log.manager.task.interval.ms"] = "1000",
             ["rlmm.config.remote.log.metadata.topic.num.partitions"] = "2",
             ["offsets.topic.num.partitions"] = "2",

@@ -1,10 +1,14 @@
 using System.Security.Cryptography;
 using Barnabas.App.Commands.Tiering.Restoring;
 using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Tiering.Stores;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log.Epochs;
 using Barnabas.Shared;
+using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Tiering.Restoring;
 
@@ -58,6 +62,18 @@ public sealed class OutdatedBackupTests : RestoredNodes
     }
 
     [Fact]
+    public async Task Restore_does_not_list_foreign_folders()
+    {
+        await StartWithHistoryAsync();
+        await LoseDisksAsync();
+        Directory.CreateDirectory(Path.Join(Root, "lost+found"));
+        var disk = new FaultyDisk(new FileDisk()) { Before = (_, path) => Assert.DoesNotContain("lost+found", path) };
+        using var store = new DirectoryStore(disk, Root);
+        var plan = new RestorePlanner(BrokerConfig.FromSettings(), store, new(), keepsExpired: false).Create(generation: null);
+        Assert.Equal(6, plan.Partitions.Values.Single().Prefix.EndOffset);
+    }
+
+    [Fact]
     public async Task Former_leader_does_not_write_its_catalog()
     {
         await StartWithHistoryAsync(OneMetadataReplica);
@@ -81,6 +97,7 @@ public sealed class OutdatedBackupTests : RestoredNodes
         var id = await StartWithHistoryAsync();
         await Node.Stop();
         Array.ForEach(Directory.GetFiles(Node.At($"data/{MetadataTopic}-0"), "0*"), File.Delete);
+        Store.DeniedListings = "/0/";
         await Node.Start();
         Partition.Write("hi");
         Polling.Until(() => Partition.UploadedEnd == 8);

@@ -216,7 +216,9 @@ public sealed class RestoreTests : RestoredNodes
         var config = ConfigLoader.Load(StartOptions.Parse(["start", Node.At("server.properties")])!.ToInputs([]), _ => { });
         Store.Fail(call, key);
         Assert.Throws<TieredStorageException>(() =>
-            new RestoreWriter(config, Store, new RestorePlanner(config, Store, new(), keepsExpired: false).Create()).Run("interrupted")
+            new RestoreWriter(config, Store, new RestorePlanner(config, Store, new(), keepsExpired: false).Create(generation: null)).Run(
+                "interrupted"
+            )
         );
         Store.Heal();
         AssertFails("empty that directory", RunOffline(Node, "restore"));

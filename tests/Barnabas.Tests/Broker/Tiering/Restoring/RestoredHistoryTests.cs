@@ -16,7 +16,7 @@ public sealed class RestoredHistoryTests : RestoredNodes
     {
         await StartWithHistoryAsync(OneMetadataReplica);
         var second = await JoinAsync();
-        var third = await JoinAsync();
+        var third = await JoinAsync(NoLeaderRecovery);
         await ReassignAsync(2, 3);
         await third.Stop();
         var former = new TieredPartition(() => second.Port);
@@ -87,8 +87,11 @@ public sealed class RestoredHistoryTests : RestoredNodes
 
         // A second restore can still make the other choice.
         var time = Regex.Match(plan.Output, @"uploaded from \S+ to (\S+)").Groups[1].Value;
-        Assert.Equal(0, RunOffline(CreateNode(), "restore", "--execute", "--force", "--history", wasMistake ? "latest" : time).Code);
-        await RestoreAsync("--history", time, "--history", $"t={(wasMistake ? time : "latest")}");
+        Assert.Equal(
+            0,
+            RunOffline(CreateNode(), "restore", "--execute", "--force", "--history", wasMistake ? "latest" : time, "--backup=latest").Code
+        );
+        await RestoreAsync("--backup=latest", "--history", time, "--history", $"t={(wasMistake ? time : "latest")}");
         Assert.Equal(expected, Partition.Read());
     }
 
@@ -96,7 +99,7 @@ public sealed class RestoredHistoryTests : RestoredNodes
     [InlineData("data"), InlineData("data/t-0")]
     public async Task History_returns_after_a_start_on_an_empty_directory(string lost)
     {
-        await StartWithHistoryAsync();
+        await StartWithHistoryAsync(NoLeaderRecovery);
         AwaitBackup();
         await Node.Stop();
         var path = Node.At("data/meta.properties");
@@ -112,6 +115,11 @@ public sealed class RestoredHistoryTests : RestoredNodes
         }
 
         await (lost == "data" ? StartAsync(broker: "remote.log.storage.system.enable=true") : Node.Start());
+        if (lost == "data")
+        {
+            Transfer(Node);
+        }
+
         Partition.Write("xyz");
         Polling.Until(() => Partition.UploadedEnd == 2);
         await LoseDisksAsync();
@@ -121,7 +129,7 @@ public sealed class RestoredHistoryTests : RestoredNodes
         await RestoreAsync("--history", "latest");
         Assert.Equal("xy", Partition.Read());
         await LoseDisksAsync();
-        await RestoreAsync(undecided.Errors.Trim().Split(' ')[^1]);
+        await RestoreAsync(undecided.Errors.Trim().Split(' ')[^1], "--backup=latest");
         Assert.Equal("abcdef", Partition.Read());
     }
 
@@ -166,6 +174,7 @@ public sealed class RestoredHistoryTests : RestoredNodes
         await StartWithHistoryAsync();
         await Node.Stop();
         Array.ForEach(Directory.GetFiles(Node.At($"data/{MetadataTopic}-0"), "0*"), File.Delete);
+        Store.DeniedListings = "/0/";
         await Node.Start();
         await AwaitCatalogAsync(catalog => catalog.Epochs.Length == 2);
         AwaitBackup();
@@ -311,7 +320,9 @@ public sealed class RestoredHistoryTests : RestoredNodes
     }
 
     private string[] ListCatalogs() =>
-        Array.FindAll(Directory.GetFiles(Root, "*.gz", SearchOption.AllDirectories), path => path.Contains("catalogs"));
+        Array.FindAll(Directory.GetFiles(Path.Join(Root, "barnabas/backups"), "*.gz", SearchOption.AllDirectories), path =>
+            path.Contains("catalogs")
+        );
 
     // Uploads "abcdefguvwxy", and starts on a copy of the log directory that ends with "g". Returns the uploaded objects.
     private async Task<string[]> AbandonHistoryAsync(bool hasHigherEpoch, bool keepsRemoteMetadata = false)
@@ -338,6 +349,7 @@ public sealed class RestoredHistoryTests : RestoredNodes
         }
 
         await Node.Start();
+        Transfer(Node);
         return ListObjects();
     }
 }

@@ -39,6 +39,7 @@ public abstract class RestoredNodes : TieredNodes
         var result = RunOffline(Node, ["restore", "--execute", "--force", .. options]);
         Assert.True(result.Code == 0, result.Errors);
         await Node.Start();
+        Polling.Until(() => !Node.Replicas.Snapshot().Any(replica => replica.IsRecovering));
         return result.Output;
     }
 

@@ -1,17 +1,15 @@
-using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Segments;
-using Barnabas.Log.Epochs;
 
-namespace Barnabas.App.Commands.Tiering.Restoring;
+namespace Barnabas.Cluster.Tiering.Catalogs;
 
 /// <summary>The intact segments of one version of a partition's log. Immutable.</summary>
-internal sealed class LogHistory
+public sealed class LogHistory
 {
     /// <summary>Selects the segments that a catalog lists, and those that their manifests name as predecessors.</summary>
     public LogHistory(SegmentCatalog catalog, List<InspectedSegment> copies)
     {
-        var epochs = catalog.Epochs.Aggregate(LeaderEpochs.Empty, (all, next) => all.With(next.Epoch, next.StartOffset));
+        var epochs = catalog.GetHistory();
         Dictionary<ulong, long> ends = [];
         Array.ForEach(catalog.Series, Extend);
         foreach (var copy in copies.OrderByDescending(copy => (copy.Segment.StartOffset, copy.Segment.Id)))

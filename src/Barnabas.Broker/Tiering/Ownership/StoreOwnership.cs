@@ -1,0 +1,123 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Features;
+using Barnabas.Broker.Tiering.Backups;
+using Barnabas.Cluster.Metadata;
+
+namespace Barnabas.Broker.Tiering.Ownership;
+
+/// <summary>
+/// Decides which of the clusters with one ID owns a store: the one whose lineage contains every stored token. Thread-safe; blocks, and
+/// throws <see cref="TieredStorageException"/>.
+/// </summary>
+internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependencies dependencies, TokenFolder tokens, BackupFolder backups)
+{
+    private readonly Lock _writing = new();
+    private OwnerToken? _written;
+    private volatile Position? _start;
+    private volatile bool _continuesBackups;
+    private int _denials;
+
+    /// <summary>Changes whenever another cluster is found to own the store. That cluster may have replaced any backup.</summary>
+    public int Version => Volatile.Read(ref _denials);
+
+    /// <summary>Returns whether this cluster may change the store. If so, the store has a token of the current timeline.</summary>
+    public bool IsOwner()
+    {
+        if (!Check(out var stored, out var own))
+        {
+            return false;
+        }
+
+        if (own.TimelineId == OwnerToken.NoTimeline || stored.Exists(name => name.TimelineId == own.TimelineId))
+        {
+            return true;
+        }
+
+        // Two clusters that write their tokens concurrently cannot both miss the other's.
+        Write(own);
+        return Check(out _, out _);
+    }
+
+    /// <summary>Stores the current position, which outdates all earlier copies of the cluster, and deletes the replaced tokens.</summary>
+    public void Advance()
+    {
+        if (
+            broker.Metadata.Image is { Lineage.Current: not null } image
+            && OwnerToken.FromImage(image) != _written
+            && Check(out var stored, out var own)
+        )
+        {
+            Write(own);
+            stored.FindAll(name => name.TimelineId != own.TimelineId).ForEach(tokens.Delete);
+        }
+    }
+
+    /// <summary>Returns the error of a cluster that is not the owner.</summary>
+    public TieredStorageException Describe() =>
+        new(
+            $"this cluster does not own {dependencies.Store.Location}, and changes nothing there: another cluster with the same "
+                + "ID has used it. After a loss of all disks, stop this cluster and run 'barnabas tier restore'. "
+                + "To make this cluster the owner instead, run "
+                + $"'barnabas tier transfer FILE --to {OwnerToken.FromImage(broker.Metadata.Image).Format(dependencies.ClusterId)}'"
+        );
+
+    private bool Check(out List<TokenName> stored, out OwnerToken own)
+    {
+        // The image is read last, because another broker may just have stored a new timeline.
+        stored = tokens.List();
+        var image = broker.Metadata.Image;
+        own = OwnerToken.FromImage(image);
+
+        // Before this process's registration, the image of a copy still ends in the original's timeline.
+        if (image.Brokers.Find(broker.Config.NodeId)?.Epoch != dependencies.BrokerEpoch())
+        {
+            throw new TieredStorageException("the broker cannot verify the owner of the store until it has registered");
+        }
+
+        _start ??= new(image.EndOffset, image.TimestampMs);
+        if (stored.TrueForAll(name => Contains(image.Lineage, name)) && ContinuesBackups(image.Lineage, stored))
+        {
+            return true;
+        }
+
+        Interlocked.Increment(ref _denials);
+        return dependencies.HasValidSession()
+            ? false
+            : throw new TieredStorageException("the broker cannot verify the owner of the store without a controller session");
+    }
+
+    private bool Contains(ClusterLineage lineage, TokenName name) =>
+        lineage.FindEnd(name.TimelineId) is >= 0 and var end && (end == long.MaxValue || (tokens.FindOffset(name) ?? 0) <= end);
+
+    // Version 0.2.0 writes no tokens, so only its backups show how far it has come. One confirmation is enough for a process.
+    private bool ContinuesBackups(ClusterLineage lineage, List<TokenName> stored) =>
+        _continuesBackups =
+            _continuesBackups
+            || stored.Exists(name => name.TimelineId == lineage.Current?.Id)
+            || backups.FindLatest() is not { } latest
+            || (latest.HasToken && stored is not [])
+            || (HasMetadata(lineage, latest) && (lineage.Current is null || HasRecords(backups.Find(broker.Config.NodeId))));
+
+    // Within one metadata log, a higher offset never has an earlier time.
+    private bool HasMetadata(ClusterLineage lineage, ClusterBackup backup) =>
+        !lineage
+            .Timelines.Select(timeline => new Position(timeline.StartOffset, timeline.CreatedMs))
+            .Append(_start!)
+            .Any(own => backup.MetadataOffset > own.Offset && backup.MetadataMs < own.TimeMs);
+
+    private bool HasRecords(ClusterBackup? own) =>
+        own is not { RestoredFrom: null }
+        || !own.Logs.Any(log => broker.Replicas.Table.Find(log.TopicId, log.Partition)?.View.LogEndOffset < log.EndOffset);
+
+    private void Write(OwnerToken token)
+    {
+        lock (_writing)
+        {
+            tokens.Write(new(token.TimelineId, $"{broker.Config.NodeId}"), token.Offset);
+            _written = token;
+        }
+    }
+
+    private sealed record Position(long Offset, long TimeMs);
+}

@@ -1,0 +1,229 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Base.Text;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Tiering.Catalogs;
+using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Cluster.Transactions.Markers;
+using Barnabas.Log;
+using Barnabas.Log.Producers;
+using Barnabas.Log.Tiering;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Cluster.Tiering.Recovery;
+
+/// <summary>
+/// Lets a leader that may have lost records continue after the uploaded ones, which are committed. The replica serves no request until
+/// this task ends. Used for one recovery. Owned by the partition's shard.
+/// </summary>
+internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $"recovering the leader of {owner.Partition}")
+{
+    private const long RetryMs = 10;
+
+    // The listed segments that are no longer in the store.
+    private readonly HashSet<Uuid> _removed = [];
+
+    // Whether the task only waits for the store to confirm what the metadata says.
+    private bool _isConfirming;
+
+    // The partition is unavailable meanwhile.
+    protected override double MaxBackoffMs => Math.Min(base.MaxBackoffMs, 2000);
+
+    private Replica Replica => Owner.Replica;
+
+    // The crash of a single node during an outage must not stop its empty partitions.
+    private bool MaySkipStore => _isConfirming && Replica is { State.ReplicaCount: 1, Log.HadSegments: true } && Tier.MayLeadWithoutStore();
+
+    /// <summary>Returns whether a replica that becomes the leader may lack uploaded records.</summary>
+    public static bool IsNeeded(Replica replica, ReplicaState state) =>
+        state is { Config.Tiering: not null, LeaderEpoch: > 0 }
+        && (
+            state.IsUncleanlyElected
+            // The controller elects the only replica cleanly, even if its directory was removed.
+            || (state.ReplicaCount == 1 && IsEmpty(replica.View))
+            // A failback empties the replicas whose local records all follow the common end.
+            || (
+                state.Config.FindSettings<MirrorTopicSettings>() is { State: MirrorState.Truncating } mirror
+                && replica.View.LogEndOffset < mirror.GetEnd(replica.Partition.Partition)
+            )
+        );
+
+    /// <summary>Starts a round, or ends a recovery that must no longer wait, even if its call to the store hangs.</summary>
+    public void Check()
+    {
+        if (Replica.State.Config.Tiering is null || !Tier.RecoversLeaders() || !Tier.Metadata.Exists || MaySkipStore)
+        {
+            End();
+        }
+        else
+        {
+            Request();
+        }
+    }
+
+    protected override void BeginRound() => ReadMetadata(Owner.Partition, segments =>
+        {
+            Owner.Update(segments);
+            _removed.Clear();
+            _isConfirming = FindEnd(catalog: null) is null && segments.DeletedEnd <= Replica.View.LogEndOffset;
+
+            // The metadata may have been on the lost disk too. A crash alone loses nothing that the only replica has uploaded.
+            var mayHaveLostMetadata = IsEmpty(Replica.View)
+                ? Replica.State.IsUncleanlyElected || !Replica.Log.HadSegments
+                : Replica.State is { IsUncleanlyElected: true, ReplicaCount: > 1 };
+            if ((_isConfirming && !mayHaveLostMetadata) || MaySkipStore)
+            {
+                End();
+            }
+            else
+            {
+                Search(Load);
+            }
+        });
+
+    protected override void Fail(Exception error) =>
+        base.Fail(
+            error is TieredStorageException
+                ? new TieredStorageException(
+                    $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
+                )
+                : error
+        );
+
+    private static bool IsEmpty(LogView view) => view.LogStartOffset == view.LogEndOffset;
+
+    // Returns the last range of the latest uploaded history, or null unless that is ahead of the local log.
+    private RemoteRange? FindEnd(SegmentCatalog? catalog)
+    {
+        var segments = Array.FindAll(Owner.Segments!.All, segment => !_removed.Contains(segment.Id));
+        if (
+            segments
+                .Where(segment => segment.State == RemoteSegmentState.CopyFinished)
+                .MaxBy(segment => (segment.LastEpoch, segment.EndOffset))
+            is not { } latest
+        )
+        {
+            return null;
+        }
+
+        // Only the catalog shows that a later leader has discarded records without uploading others.
+        var ranges =
+            catalog?.GetHistory() is { } history && history.Latest > latest.LastEpoch
+                ? new RemoteRanges(segments, history).Between(0, long.MaxValue).ToArray()
+                : [new(latest, latest.StartOffset, latest.EndOffset)];
+        var view = Replica.View;
+        if (ranges is not [.., var last] || last.End <= Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0))
+        {
+            return null;
+        }
+
+        var epoch = last.Segment.Epochs.LastOrDefault(entry => entry.StartOffset < last.End).Epoch;
+        var isAhead = (epoch, last.End).CompareTo((view.Epochs.GetEpochAt(view.LogEndOffset - 1), view.LogEndOffset)) > 0;
+        return isAhead && epoch < Replica.State.LeaderEpoch ? last : null;
+    }
+
+    private void Load(SegmentCatalog? catalog)
+    {
+        _isConfirming = false;
+        var view = Replica.View;
+        var start = Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0);
+        if (FindEnd(catalog) is { } last)
+        {
+            Run(
+                TierWork.Maintenance,
+                () =>
+                {
+                    if (!Tier.Objects.HasManifest(last.Segment))
+                    {
+                        return null;
+                    }
+
+                    var prefix = PrefixLoader.Load(Owner, last.Segment, start, last.End);
+                    Owner.VerifyCopies(view, prefix.StartOffset, prefix.FindCommonEnd(view));
+                    return prefix;
+                },
+                prefix =>
+                {
+                    if (prefix is not null)
+                    {
+                        Install(prefix);
+                        return;
+                    }
+
+                    Tier.Warn($"the segment at offset {last.Segment.StartOffset} of {Owner.Partition} is no longer in the store");
+                    _removed.Add(last.Segment.Id);
+                    Load(catalog);
+                }
+            );
+        }
+        else if (start > view.LogEndOffset)
+        {
+            Install(RemotePrefix.CreateEmpty(start));
+        }
+        else
+        {
+            Owner.RecoveredStart = start;
+            Replica.Touch();
+            End();
+        }
+    }
+
+    private void Install(RemotePrefix prefix)
+    {
+        Replica.PublishStaged();
+        if (Replica.Failure is not null || !Replica.PrepareTruncation())
+        {
+            new LoopTimer(Owner.Loop, () => Then(() => Install(prefix))(null)).Set(RetryMs);
+            return;
+        }
+
+        // The markers of the open transactions are lost, and no coordinator repeats them. A mirror gets them from its source.
+        var aborted = Replica.State.Config.FindSettings<MirrorTopicSettings>() is { IsReadOnly: true } ? [] : prefix.ListOpenTransactions();
+        Tier.Warn(
+            $"the leader of {Owner.Partition} has lost records. Its log ended at offset {Replica.View.LogEndOffset}, and continues after "
+                + $"tiered storage at offset {prefix.EndOffset}, with {Plural.Format(aborted.Count, "aborted transaction")}"
+        );
+        try
+        {
+            Replica.Log.RestartAfter(prefix, Owner.Loop.NowWallMs);
+        }
+        catch (IOException e)
+        {
+            Replica.Shard.OnFailure(Replica, e);
+            return;
+        }
+
+        Replica.Log.StartEpoch(Replica.State.LeaderEpoch);
+        Replica.OnLogTruncated();
+        aborted.ForEach(Abort);
+        Replica.Flushes.FlushSoon();
+        End();
+    }
+
+    private void Abort(ProducerDescription producer)
+    {
+        var nowMs = Owner.Loop.NowWallMs;
+        using var marker = MarkerBatch.Create(
+            producer.ProducerId,
+            (short)producer.Epoch,
+            isCommit: false,
+            Math.Max(0, producer.CoordinatorEpoch),
+            nowMs
+        );
+        var length = marker.Written.Length;
+        var copy = BufferPool.RentUnpooled(length);
+        marker.Written.CopyTo(copy.Span);
+        Owner.ChangeLog(log => log.AppendAsLeader(copy.Piece(0, length), Replica.State.LeaderEpoch, nowMs, AppendOrigin.TransactionEnd));
+        Replica.PublishStaged();
+        copy.Release();
+    }
+
+    private void End()
+    {
+        Stop();
+        Replica.EndRecovery();
+        Tier.OnLeaderRecovered(Replica);
+    }
+}

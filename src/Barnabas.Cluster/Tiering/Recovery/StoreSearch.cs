@@ -1,0 +1,125 @@
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Cluster.Tiering.Catalogs;
+using Barnabas.Cluster.Tiering.Objects;
+using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Cluster.Tiering.Tasks;
+
+namespace Barnabas.Cluster.Tiering.Recovery;
+
+/// <summary>A task that adds the segments that the metadata has lost, from their manifests. Owned by the partition's shard.</summary>
+internal abstract class StoreSearch(TieredReplica owner, string subject) : TieringTask(owner.Loop, owner.Tier, subject)
+{
+    private const int MaxSegmentsPerWrite = 500;
+
+    protected TieredReplica Owner => owner;
+
+    /// <summary>
+    /// Rebuilds the metadata, and continues with the stored catalog, or with null if the store has none for this cluster's history. The
+    /// log start offset and the epoch history keep deleted and discarded records hidden, as they did before the loss.
+    /// </summary>
+    protected void Search(Action<SegmentCatalog?> next)
+    {
+        var before = owner.Segments!;
+        Run(TierWork.Maintenance, () => ReadStore(before), found => ReadMetadata(owner.Partition, after =>
+                {
+                    owner.Update(after);
+                    var lost = found.Catalog is null ? [] : SelectLost(found.Catalog, found.Copies, before, after);
+                    if (lost is not [])
+                    {
+                        Tier.Warn($"adding {Plural.Format(lost.Count, "segment")} of {owner.Partition} from the store to the metadata");
+                    }
+
+                    Write(lost, () => next(found.Catalog));
+                }));
+    }
+
+    // Runs on a worker.
+    private (SegmentCatalog? Catalog, List<InspectedSegment> Copies) ReadStore(RemoteSegments known)
+    {
+        var partition = owner.Partition;
+        if (
+            !Tier.IsOwner()
+            || Tier.Catalogs.ReadCatalog(partition.TopicId, partition.Index) is not { } catalog
+            || catalog.IsForeign(Tier.GetLineage())
+            || !catalog.Continues(
+                Array.FindAll(known.All, segment =>
+                    segment.State == RemoteSegmentState.CopyFinished && segment.EndOffset > catalog.StartOffset
+                )
+            )
+        )
+        {
+            return (null, []);
+        }
+
+        var lengths = Tier.Objects.List(partition);
+        var decided = known.All.Where(segment => segment.State != RemoteSegmentState.CopyStarted).SelectMany(Tier.Objects.GetKeys);
+        List<InspectedSegment> copies = [];
+        foreach (
+            var key in lengths.Keys.Except(decided).Where(key => key.EndsWith(SegmentObjects.ManifestSuffix, StringComparison.Ordinal))
+        )
+        {
+            Tier.Workers.RenewDeadline(0);
+            try
+            {
+                copies.Add(
+                    Tier.Objects.Inspect(partition, key[(key.LastIndexOf('/') + 1)..], suffix =>
+                        lengths.GetValueOrDefault(key[..^SegmentObjects.ManifestSuffix.Length] + suffix, -1)
+                    )
+                );
+            }
+            catch (MalformedException e)
+            {
+                Tier.Warn($"cannot rebuild the metadata of {key}: {e.Message}");
+            }
+        }
+
+        return (catalog, copies);
+    }
+
+    private List<RemoteSegment> SelectLost(
+        SegmentCatalog catalog,
+        List<InspectedSegment> copies,
+        RemoteSegments before,
+        RemoteSegments after
+    )
+    {
+        var listed = new LogHistory(catalog, copies).Listed;
+        var ranges = new RemoteRanges(after.All, catalog.GetHistory());
+        var unknown = listed.ExceptBy(before.All.Concat(after.All).Select(segment => segment.Id), segment => segment.Id).ToList();
+
+        // A former leader deletes its unfinished attempt. Only a later upload or a local deletion shows that an attempt had finished.
+        var finishedEnd = unknown.Select(segment => segment.StartOffset).Append(owner.Replica.View.LocalLogStartOffset).Max();
+        var finished = listed.Where(segment =>
+            segment.StartOffset < finishedEnd && after.FindState(segment) == RemoteSegmentState.CopyStarted
+        );
+        return
+        [
+            .. unknown
+                .Concat(finished)
+                .Where(segment => ranges.GetCoveredEnd(segment.StartOffset) < segment.EndOffset)
+                .OrderBy(segment => segment.StartOffset),
+        ];
+    }
+
+    private void Write(List<RemoteSegment> lost, Action next)
+    {
+        if (lost is [])
+        {
+            next();
+            return;
+        }
+
+        Tier.Metadata.Write(
+            [
+                .. lost.Take(MaxSegmentsPerWrite)
+                    .SelectMany(segment => new[] { segment with { State = RemoteSegmentState.CopyStarted }, segment }),
+            ],
+            Then(() => ReadMetadata(owner.Partition, segments =>
+                {
+                    owner.Update(segments);
+                    Write([.. lost.Skip(MaxSegmentsPerWrite)], next);
+                }))
+        );
+    }
+}

@@ -1,0 +1,242 @@
+using System.Text.RegularExpressions;
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Tiering.Backups;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Tiering.Restoring;
+using Barnabas.Tests.Cluster.StateMachines;
+
+namespace Barnabas.Tests.Broker.Tiering.Recovery;
+
+/// <summary>Tests that only one of the clusters with the same ID changes a store.</summary>
+[Trait("Category", "Slow")]
+public sealed class OwnershipTests : RestoredNodes
+{
+    private const string DeletedRetention = "barnabas.tier.deleted.topic.retention.ms";
+
+    private readonly FaultyStore _otherStore = new();
+
+    private string Tokens => Path.Join(Root, "barnabas/tokens");
+
+    private int OtherChanges => _otherStore.Count("Put") + _otherStore.Count("Delete");
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Restored_backup_changes_nothing_in_the_store_of_the_original(bool isSnapshot)
+    {
+        await StartWithHistoryAsync();
+        await (isSnapshot ? Task.CompletedTask : Node.Stop());
+        var copy = CreateCopy();
+        await (isSnapshot ? Task.CompletedTask : Node.Start());
+        AwaitNewTokens();
+
+        await copy.Start();
+        var copied = new TieredPartition(() => copy.Port);
+        copied.Write("xyz");
+        Assert.Equal("abcdefgxyz", copied.Read());
+        copied.DeleteBefore(4);
+        Assert.Equal(0, Run(copy, "topic delete t --execute").Code);
+        AwaitToken(copy);
+        await copy.Stop();
+        await copy.Start();
+        AwaitToken(copy);
+
+        Partition.Write("hi");
+        Polling.Until(() => Partition.LocalStart == 8);
+        Assert.Equal((0, "abcdefghi", ""), (OtherChanges, Partition.Read(), Diagnose()));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Empty_cluster_with_the_same_ID_writes_nothing_and_names_the_restore(bool hasTokens)
+    {
+        await LoseClusterAsync();
+        if (!hasTokens)
+        {
+            Directory.Delete(Tokens, recursive: true);
+        }
+
+        Node.WrapStore = _otherStore.Wrap;
+        await StartAsync(partitions: 50);
+        Partition.Write("xyz");
+        await RestartAsync();
+        AwaitFailure("uploading t-0");
+        AwaitFailure("barnabas tier restore");
+        Assert.Equal(0, OtherChanges);
+    }
+
+    [Theory]
+    [InlineData(100, 0), InlineData(0, 100)]
+    public async Task Copy_does_not_adopt_a_store_that_a_release_without_tokens_has_continued(int metadataRecords, int records)
+    {
+        var id = await StartWithHistoryAsync();
+        AwaitBackup();
+        await Node.Stop();
+        var backup = OpenBackups().Find(1)!;
+        OpenBackups()
+            .Write(
+                1,
+                backup with
+                {
+                    HasToken = false,
+                    MetadataOffset = backup.MetadataOffset + metadataRecords,
+                    Logs = [new(id, 0, 7 + records)],
+                }
+            );
+        var copy = CreateCopy();
+        await copy.Start();
+        AwaitToken(copy);
+        Assert.Equal(0, OtherChanges);
+    }
+
+    [Fact]
+    public async Task Restarts_during_an_outage_and_replaced_settings_need_no_transfer()
+    {
+        await StartWithHistoryAsync();
+        Store.Fail();
+        await RestartAsync();
+        var replacement = new AlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = "min.insync.replicas", Value = "1" }],
+                },
+            ],
+        };
+        Assert.Equal(ErrorCode.None, Partition.Call<AlterConfigsResponse>(replacement, 2).Responses[0].ErrorCode);
+        var deletion = new IncrementalAlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = "barnabas.tier.lineage", ConfigOperation = 1 }],
+                },
+            ],
+        };
+        Assert.Equal(ErrorCode.InvalidRequest, Partition.Call<IncrementalAlterConfigsResponse>(deletion, 1).Responses[0].ErrorCode);
+        await RestartAsync();
+        Store.Heal();
+
+        Partition.Write("hi");
+        Polling.Until(() => Partition.LocalStart == 8);
+        Assert.DoesNotContain("does not own", Node.Log);
+    }
+
+    [ConfigKey("barnabas.tier.deleted.topic.retention.ms")]
+    [Fact]
+    public async Task Topic_that_a_fresh_copy_deletes_returns_with_the_ownership()
+    {
+        await StartWithHistoryAsync();
+        await Node.Stop();
+        var copy = CreateCopy(DeletedRetention);
+        await copy.Start();
+        Assert.Equal(0, Run(copy, "topic delete t --execute").Code);
+        Polling.Until(() => Directory.Exists(Path.Join(Root, "barnabas/deletions")));
+
+        await Node.Start();
+        var token = AwaitToken(Node);
+        AssertFails("is not a token", RunOffline(Node, "transfer", "--to", token[1..], "--execute"));
+        Assert.Contains("After the transfer", RunOffline(Node, "transfer", "--to", token).Output);
+        Transfer(Node);
+        Assert.Contains("already owns", RunOffline(Node, "transfer", "--to", token, "--execute").Output);
+        AwaitToken(copy);
+        Assert.Equal("abcdefg", Partition.Read());
+
+        await AwaitCatalogAsync(_ => true);
+        await LoseDisksAsync();
+        await RestoreAsync();
+        Assert.Equal("abcdef", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Restart_does_not_extend_the_retention_of_a_deleted_topic()
+    {
+        var time = new SkippingTime { MovesWallClock = true };
+        Node.Time = time;
+        var id = await StartWithHistoryAsync($"{DeletedRetention}={HourMs}");
+        await Admin.Topics.DeleteAsync("t");
+        Polling.Until(() => File.Exists(Path.Join(Root, $"barnabas/deletions/{id}/1")));
+        time.Skip(seconds: 2000);
+        await RestartAsync();
+        AwaitRounds();
+        Assert.Equal(9, ListObjects().Length);
+
+        time.Skip(seconds: 2000);
+        Polling.Until(() => ListObjects() is []);
+    }
+
+    [Fact]
+    public async Task Transfer_keeps_the_records_and_offsets_of_the_previous_owner()
+    {
+        await LoseClusterAsync();
+        var lossTime = $"{DateTimeOffset.UtcNow:O}";
+        await StartAsync();
+        var generation = Regex.Match(Transfer(Node), @"\S+-transfer").Value;
+        Partition.Write("xyz");
+        Polling.Until(() => Partition.LocalStart == 2);
+        await LoseDisksAsync();
+
+        AssertFails($"Add --backup {generation}", RunOffline(Node, "restore", "--execute", "--force", "--history", $"t={lossTime}"));
+        AssertFails(generation, RunOffline(Node, "restore", "--backup", "typo"));
+        Node.ClusterId = null;
+        await RestoreAsync("--backup", generation);
+        Assert.Equal(("abcdef", 3), (Partition.Read(), (await Admin.Groups.GetOffsetsAsync("g")).Single().Value.Offset));
+    }
+
+    [Fact]
+    public async Task Three_daily_generations_of_the_backups_are_kept()
+    {
+        var time = new SkippingTime { MovesWallClock = true };
+        Node.Time = time;
+        await StartWithHistoryAsync();
+        AwaitBackup();
+        var generations = new BackupGenerations(
+            Store,
+            new(BrokerConfig.FromSettings()),
+            new FileInfo(FindBackup()).Directory!.Parent!.Name
+        );
+        var kept = generations.Create(1, isFromTransfer: true, () => { });
+        Array.ForEach([2, 3, 4], ms => generations.Create(ms, isFromTransfer: false, () => { }));
+        for (var day = 0; day < 3; day++)
+        {
+            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+            time.Skip(seconds: 58);
+            Polling.Until(() => generations.List() is [{ IsComplete: true } latest, _, _, _] && latest.TimeMs >= nowMs + 57_000);
+        }
+
+        Assert.Equal(kept, Assert.Single(generations.List(), each => each.TimeMs < HourMs).Name);
+    }
+
+    private TestNode CreateCopy(string settings = "")
+    {
+        var copy = CreateNode(settings);
+        copy.WrapStore = _otherStore.Wrap;
+        LiveFolder.Copy(Node.Data, copy.Data);
+        return copy;
+    }
+
+    private void AwaitNewTokens()
+    {
+        var count = Store.Count("Put", "tokens");
+        Polling.Until(() => Store.Count("Put", "tokens") > count + 4);
+    }
+
+    private async Task LoseClusterAsync()
+    {
+        Node.ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ";
+        await StartWithHistoryAsync();
+        await Admin.Groups.SetOffsetsAsync("g", new Dictionary<TopicPartition, GroupOffset> { [new("t", 0)] = new(3) });
+        await LoseDisksAsync();
+    }
+}
