@@ -18,6 +18,9 @@ public sealed class RollingUpgradeTests
         ["transaction.state.log.replication.factor"] = "3",
         ["transaction.state.log.min.isr"] = "2",
         ["min.insync.replicas"] = "2",
+        ["remote.log.storage.system.enable"] = "true",
+        ["remote.log.manager.task.interval.ms"] = "300",
+        ["rlmm.config.remote.log.metadata.topic.num.partitions"] = "3",
     };
 
     [ProgramFact(Need.LongRun)]
@@ -33,15 +36,25 @@ public sealed class RollingUpgradeTests
     public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
     {
         var released = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? ReleasedProgram.Path;
-        var nodes = BrokerProcess.StartQuorum(3, Settings, released);
+        using var store = new TempFolder();
+        var nodes = BrokerProcess.StartQuorum(
+            3,
+            new Dictionary<string, string>(Settings) { ["rsm.config.storage.root"] = store.Path },
+            released
+        );
         try
         {
             var bootstrap = string.Join(',', nodes.Select(node => node.Bootstrap));
             await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
-            await admin.Topics.CreateAsync(new NewTopic("kept", 6, 3));
+            await admin.Topics.CreateAsync(
+                new NewTopic("kept", 6, 3)
+                {
+                    Configs = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "500" },
+                }
+            );
             using var writer = new NumberWriter(bootstrap, "kept");
             var read = new List<int>();
-            foreach (var program in (string[])[Checkout.Program, released])
+            foreach (var program in (string[])[Checkout.Program, released, Checkout.Program])
             {
                 foreach (var node in nodes)
                 {
@@ -55,6 +68,12 @@ public sealed class RollingUpgradeTests
                     writer.Write(RecordsPerRestart);
                     Assert.Equal(0, await restart);
                     Polling.Until(() => nodes.All(HasFullIsrs));
+
+                    // Every mix of versions owns the store, so the group reads remote records.
+                    Polling.Until(() =>
+                        Command.Run(Checkout.Program, ["tier", "status", "-o", "jsonl", "--brokers", bootstrap]) is { ExitCode: 0 } status
+                        && status.Text.Split("\"localSize\":0,").Length == 7
+                    );
 
                     // The group continues at the offsets that it committed under the previous mix of versions.
                     string[] consume =

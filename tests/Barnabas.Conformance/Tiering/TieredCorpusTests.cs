@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Conformance.Schemas;
 using Barnabas.Conformance.Support;
 using Barnabas.Conformance.Transactions;
 using Barnabas.Shared;
@@ -7,25 +8,39 @@ using static Barnabas.Conformance.Tiering.TieredTopic;
 namespace Barnabas.Conformance.Tiering;
 
 /// <summary>
-/// Checks that an archived log directory and its store stay readable. BARNABAS_MAKE_CORPUS_TIERED=1 creates the archive if it is missing.
+/// Checks that an archived log directory and its store stay readable. With BARNABAS_MAKE_CORPUS=NAME, the test first runs the last release
+/// to create the archives that tests/Corpus lacks.
 /// </summary>
 public sealed class TieredCorpusTests
 {
-    // The second archive adds the backups of the metadata and of a group's offset.
-    private const string FirstName = $"barnabas-0.1.0{Corpus.TieredNameMarker}1-clean",
-        CorpusName = $"barnabas-0.1.0{Corpus.TieredNameMarker}2-clean";
+    // This archive has no backups. No archive of version 0.1.0 has schemas.
+    private const string FirstName = $"barnabas-0.1.0{Corpus.TieredNameMarker}1-clean";
+    private const string Schema = """{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}""";
     private const long StartOffset = 7,
         LocalStartOffset = 25,
         EndOffset = 30;
+    private const int Large = 120_000;
 
-    [Theory]
-    [InlineData(FirstName), InlineData(CorpusName)]
+    private readonly RegistryHttp _registry = new();
+
+    public static TheoryData<string> Archives =>
+        [
+            .. Corpus.TieredNames.Union(
+                Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") is { } release
+                    ? [$"{release}{Corpus.TieredNameMarker}-clean", $"{release}{Corpus.TieredNameMarker}-killed"]
+                    : []
+            ),
+        ];
+
+    public static TheoryData<string> ArchivesWithBackups => [.. Corpus.TieredNames.Except([FirstName])];
+
+    [Theory, MemberData(nameof(Archives))]
     [Trait("Category", "Slow")]
-    public void Archived_tiered_topic_serves_its_records_and_aborted_transactions(string name)
+    public async Task Archived_tiered_topic_serves_its_records_and_continues_without_a_transfer(string name)
     {
-        if (Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS_TIERED") is not null && !Corpus.TieredNames.Contains(CorpusName))
+        if (!Corpus.TieredNames.Contains(name))
         {
-            CreateArchive();
+            await CreateArchiveAsync(name);
         }
 
         using var folder = new TempFolder();
@@ -34,17 +49,20 @@ public sealed class TieredCorpusTests
         using var client = new WireClient(broker.Port);
         var topic = new TieredTopic(client, "t");
 
-        Assert.Equal(entry.Dump, Dump(topic));
+        Assert.Equal(entry.Dump, [.. Dump(topic), .. await DumpSchemasAsync()]);
         Assert.Equal(LocalStartOffset, topic.ListOffset(EarliestLocal).Offset);
         Assert.Equal(10, Assert.Single(topic.Fetch(10).AbortedTransactions!).FirstOffset);
+
+        topic.Produce(6000, Large);
+        topic.AwaitOffset(EarliestLocal, EndOffset);
     }
 
-    [Fact]
+    [Theory, MemberData(nameof(ArchivesWithBackups))]
     [Trait("Category", "Slow")]
-    public void Archived_store_alone_restores_the_uploaded_records_and_a_group()
+    public async Task Archived_store_alone_restores_the_uploaded_records_the_schemas_and_a_group(string name)
     {
         using var folder = new TempFolder();
-        var entry = Corpus.Unpack(CorpusName, folder.Path);
+        var entry = Corpus.Unpack(name, folder.Path);
         var logs = Path.Combine(entry.DataDirectory, "logs");
         Directory.Delete(logs, recursive: true);
         string[] settings =
@@ -68,7 +86,11 @@ public sealed class TieredCorpusTests
             Assert.Contains($"fetch {offset} {topic.DescribeFetch(offset)}".Replace("stable=25 end=25", "stable=30 end=30"), entry.Dump)
         );
         Assert.Equal("9\n", ConsumeInGroup(broker, count: 1));
+        Assert.Equal(entry.Dump.Where(line => line.StartsWith("schema ", StringComparison.Ordinal)), await DumpSchemasAsync());
     }
+
+    private async Task<IEnumerable<string>> DumpSchemasAsync() =>
+        (await _registry.SendAsync("GET /schemas")).AsArray().Select(schema => $"schema {schema!.ToJsonString()}");
 
     private static string ConsumeInGroup(BrokerProcess broker, int count) =>
         Command
@@ -79,17 +101,19 @@ public sealed class TieredCorpusTests
             .Succeeded()
             .Text;
 
-    private static BrokerProcess Start(string folder)
+    private BrokerProcess Start(string folder, string? program = null)
     {
-        var settings = new Dictionary<string, string>
+        var settings = new Dictionary<string, string>(_registry.Settings)
         {
             ["remote.log.storage.system.enable"] = "true",
             ["rsm.config.storage.root"] = Directory.CreateDirectory(Path.Combine(folder, "store")).FullName,
             ["rsm.config.key.prefix"] = "corpus/",
+            ["log.flush.start.offset.checkpoint.interval.ms"] = "100",
+            ["log.initial.task.delay.ms"] = "0",
             ["rlmm.config.remote.log.metadata.topic.num.partitions"] = "3",
             ["remote.log.manager.task.interval.ms"] = "100",
         };
-        return BrokerProcess.Start(BrokerKind.Barnabas, settings, Path.Combine(folder, "logs"));
+        return BrokerProcess.Start(BrokerKind.Barnabas, settings, Path.Combine(folder, "logs"), program: program);
     }
 
     private static List<string> Dump(TieredTopic topic)
@@ -104,11 +128,17 @@ public sealed class TieredCorpusTests
     }
 
     // Each large batch starts a segment. The aborted transaction spans two segments, and the restart adds a leader epoch.
-    private static void CreateArchive()
+    private async Task CreateArchiveAsync(string name)
     {
-        const int Large = 120_000;
         using var folder = new TempFolder();
-        using var broker = Start(folder.Path);
+        using var broker = Start(folder.Path, ReleasedProgram.Path);
+        await _registry.RegisterAsync("t-value", Schema);
+        await _registry.RegisterAsync("json", """{"type":"object"}""", "JSON");
+        await _registry.RegisterAsync(
+            "event",
+            """syntax = "proto3"; message Event { map<string, string> labels = 1; message Paid {} }""",
+            "PROTOBUF"
+        );
         using (var first = new WireClient(broker.Port))
         {
             var (written, transactions) = (new TieredTopic(first, "t"), new TransactionProducer(first));
@@ -141,8 +171,16 @@ public sealed class TieredCorpusTests
         var backup = Path.Combine(Directory.GetDirectories(folder.At("store/corpus/barnabas/backups"))[0], "brokers/1.v1.json.gz");
         HashSet<DateTime> backupTimes = [];
         Polling.Until(() => backupTimes.Add(File.GetLastWriteTimeUtc(backup)) && backupTimes.Count > 3);
-        var dump = Dump(topic);
-        broker.Terminate();
-        Corpus.Pack(CorpusName, folder.Path, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), dump);
+        List<string> dump = [.. Dump(topic), .. await DumpSchemasAsync()];
+        if (name.EndsWith("-killed", StringComparison.Ordinal))
+        {
+            broker.Kill();
+        }
+        else
+        {
+            broker.Terminate();
+        }
+
+        Corpus.Pack(name, folder.Path, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), dump);
     }
 }
