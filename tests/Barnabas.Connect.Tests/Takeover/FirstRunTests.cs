@@ -67,6 +67,42 @@ public sealed class FirstRunTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Trial_run_into_other_topics_does_not_prevent_the_comparison()
+    {
+        await CreateAsync($"{Typed} topics.regex=.*[.]t topics.replacement=trial");
+        await SendAsync(Key, Row.Replace("null", "true"));
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (1, 1)");
+        await _capture.StopAsync();
+
+        Configure(Typed);
+        await _capture.ResetAsync("now");
+        await _capture.StartAsync();
+        await _capture.SyncAsync("UPDATE t SET paid = 0");
+        Assert.Equal([true, true], (await _capture.ReadAsync("t")).Select(record => record.Key!.Contains("doc")));
+        Assert.Contains("paid is boolean", _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Table_that_is_added_to_a_written_topic_is_compared()
+    {
+        await CreateAsync($"{Typed} topics.regex=(.*)[.]u topics.replacement=$1.t", setup: Table + "CREATE TABLE u LIKE t;");
+        await SendAsync(Key, Row.Replace("{}", $"{{'db':'{_capture.Schema}','table':'u'}}"));
+        _capture.Select("@.t,@.marker");
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO t VALUES (2, 1)");
+        await _capture.StopAsync();
+
+        _capture.Select();
+        await _capture.StartAsync();
+        await _capture.SyncAsync("INSERT INTO u VALUES (1, 1)");
+        Assert.Equal(
+            [true, true],
+            (await _capture.ReadAsync("t")).Where(record => record.Key!.Contains("\"id\":1")).Select(record => record.Key!.Contains("doc"))
+        );
+    }
+
+    [Fact]
     public async Task Recreated_capture_keeps_the_keys_and_only_warns_of_its_new_settings()
     {
         await CreateAsync($"{Typed} columns.boolean=.*");

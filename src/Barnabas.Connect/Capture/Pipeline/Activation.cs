@@ -94,7 +94,7 @@ internal sealed class Activation
         {
             var checkedSource = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
             var objects = await CheckSettingsAsync(checkedSource, state, cancellationToken);
-            await TakeOverAsync(checkedSource, state, objects, cancellationToken);
+            await TakeOverAsync(checkedSource, state, cancellationToken);
             var isRepaired = await new TopicRepair(this).RunAsync(state, cancellationToken);
             _isChecked = true;
             if (isRepaired)
@@ -177,32 +177,18 @@ internal sealed class Activation
         return objects;
     }
 
-    /// <summary>Compares the new tables with their topics, and commits the key schemas to keep before any record uses them.</summary>
-    private async Task TakeOverAsync(
-        ISource source,
-        StoredState state,
-        IReadOnlyList<CatalogObject> objects,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Compares the tables with their topics, and commits the key schemas to keep before any record uses them.</summary>
+    private async Task TakeOverAsync(ISource source, StoredState state, CancellationToken cancellationToken)
     {
         var check = new TakeoverCheck(Settings, state, Admin, Clients);
-        var added = objects
-            .Where(each => each.Kind == ObjectKind.Table)
-            .Select(each => each.Name)
-            .Except(state.ReadTables().Select(table => table.Name));
+
         try
         {
-            if (!state.HasRun || added.Any(Settings.Tables.Includes))
-            {
-                await check.RunAsync(
-                    RouteCheck.Run(Settings, await source.DescribeTablesAsync(cancellationToken)).Routes,
-                    cancellationToken
-                );
-            }
+            await check.RunAsync(RouteCheck.Run(Settings, await source.DescribeTablesAsync(cancellationToken)).Routes, cancellationToken);
         }
         catch (ConnectException failure) when (state.HasRun)
         {
-            Log.Warning($"The capture cannot compare its new tables with their topics: {failure.Message}");
+            Log.Warning($"The capture cannot compare its tables with their topics: {failure.Message}");
         }
 
         Report(check.Findings, state.HasRun);

@@ -12,8 +12,8 @@ using Barnabas.Connect.Runtime;
 namespace Barnabas.Connect.Capture.Takeover;
 
 /// <summary>
-/// Compares the output for each table that is new to the capture with the records that are already in its topic. Debezium's output depends
-/// on the DDL that it has parsed, so neither the settings nor the catalog can predict it. Owned by one caller.
+/// Compares the output for each table that the capture has not published to its topic with the records that are already there. Debezium's
+/// output depends on the DDL that it has parsed, so neither the settings nor the catalog can predict it. Owned by one caller.
 /// </summary>
 internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state, Admin admin, KafkaClients clients)
 {
@@ -42,17 +42,15 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
         {
             var hasEvents = !byTopic.Contains(info.Name) && _owners.CanHaveEvents(info.Name);
             var tables = hasEvents ? routes.FindAll(route => route.Outbox is not null) : [.. byTopic[info.Name]];
-            var added = tables.FindAll(route => !known.Contains(route.Table));
+            var added = tables.FindAll(route => !known.Contains(route.Table) || (!hasEvents && !written.Contains(info.Name)));
             var topic = new TopicLayout(info.Name, info.Partitions.Count, IsCompacted: false);
-            if (
-                added.Count == 0
-                || written.Contains(topic.Name)
-                || await ReadAsync(topic, tables.Count, registrar, cancellationToken) is not { } records
-            )
+            if (added.Count == 0 || await ReadAsync(topic, tables.Count, registrar, cancellationToken) is not { } records)
             {
                 continue;
             }
 
+            // The state of an earlier release may not list the topics that it has written.
+            added.RemoveAll(route => known.Contains(route.Table) && records.Exists(record => record.Sample.IsFromCapture));
             foreach (var route in added)
             {
                 if (_owners.Select(route, records, isShared: tables.Count > 1) is { Count: > 0 } own)
