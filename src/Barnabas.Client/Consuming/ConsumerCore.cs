@@ -354,7 +354,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         }
 
         var run = assigned.Run!;
-        assigned.BackoffUntilUs = long.MaxValue;
+        assigned.IsRevalidating = true;
         _positions.Revalidate(assigned.TopicPartition, assigned.FetchOffset, divergingOffset, (offset, failure) =>
         {
             if (!ReferenceEquals(assigned.Run, run))
@@ -362,6 +362,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 return;
             }
 
+            assigned.IsRevalidating = false;
             _fetcher.BackOff(assigned);
             if (failure is not null)
             {

@@ -7,6 +7,9 @@ namespace Barnabas.Client.Tests.Histories;
 /// <summary>Collects the history of one seed. Its clock is a counter, so every event has a distinct time. Any thread may use it.</summary>
 internal sealed class HistoryLog
 {
+    private const int MaxExcerptLines = 300,
+        MaxExcerptColumns = 240;
+
     private readonly ConcurrentQueue<Entry> _entries = new();
     private readonly ConcurrentQueue<(long At, string Text)> _notes = new();
     private long _clock;
@@ -77,6 +80,25 @@ internal sealed class HistoryLog
                 .OrderBy(line => line.At)
                 .Select(line => $"{line.At} {line.Text}")
         );
+
+    /// <summary>
+    /// Returns the lines of the observer and of the clients that a problem names, or of all clients if it names none. CI keeps no files, so
+    /// a failure prints these lines. A long excerpt loses its middle.
+    /// </summary>
+    public string GetExcerpt(string problem)
+    {
+        var clients = _entries.Select(entry => entry.Who).Where(name => problem.Contains(name, StringComparison.Ordinal)).ToHashSet();
+        var lines = ToString()
+            .Split('\n')
+            .Where(line =>
+                clients.Count == 0 || (line.Split(' ') is [_, var name, ..] && (name == Scenario.Observer || clients.Contains(name)))
+            )
+            .Select(line => line[..Math.Min(line.Length, MaxExcerptColumns)])
+            .ToArray();
+        lines =
+            lines.Length > MaxExcerptLines ? [.. lines.Take(MaxExcerptLines / 2), "...", .. lines.TakeLast(MaxExcerptLines / 2)] : lines;
+        return string.Join('\n', lines);
+    }
 
     private static string Describe(Entry entry) =>
         new StringBuilder()

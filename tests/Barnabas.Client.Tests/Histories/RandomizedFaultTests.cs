@@ -14,7 +14,8 @@ namespace Barnabas.Client.Tests.Histories;
 [Collection(nameof(RandomizedFaultTests))]
 public sealed class RandomizedFaultTests(ITestOutputHelper output)
 {
-    private const int DefaultSeeds = 100;
+    private const int DefaultSeeds = 100,
+        MaxPrintedProblems = 5;
 
     /// <summary>Seeds mostly wait, so several run concurrently. A cluster is replaced before its metadata and logs grow large.</summary>
     private const int Concurrency = 8,
@@ -38,6 +39,17 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
             Assert.InRange(_injected.Count, ApiErrors.ByApi.Values.Sum(errors => errors.Length) * 3 / 4, int.MaxValue);
             Assert.InRange(_coverage.Count(coverage => coverage is { Commits: > 0, Aborts: > 0, Copies: > 10 }), count / 2, count);
         }
+    }
+
+    [Fact]
+    public void Excerpt_has_the_lines_of_the_named_client_and_the_observer()
+    {
+        var log = new HistoryLog();
+        log.Add(new() { Op = Operation.Poll, Who = "reader0/0" });
+        log.Add(new() { Op = Operation.Poll, Who = "reader1/0" });
+        log.Note("observer moves a leader");
+        Assert.Equal("2 reader0/0 Poll Ok from=1\n5 observer moves a leader", log.GetExcerpt("reader0/0 received 0"));
+        Assert.Equal($"{log}", log.GetExcerpt("a timeout"));
     }
 
     private static int? GetNumber(string variable) =>
@@ -92,7 +104,10 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         {
             var path = Path.Join(Path.GetTempPath(), $"barnabas-client-history-{seed}-{Environment.ProcessId}.txt");
             await File.WriteAllTextAsync(path, $"{string.Join('\n', problems)}\nKafka {scenario.Release?.Name ?? "4"}\n{scenario.Log}\n");
-            _failures.Enqueue($"BARNABAS_CLIENT_SEED={seed} fails (history in {path}): {string.Join("; ", problems.Take(2))}");
+            _failures.Enqueue(
+                $"BARNABAS_CLIENT_SEED={seed} fails (history in {path}): {string.Join("; ", problems.Take(MaxPrintedProblems))}\n"
+                    + scenario.Log.GetExcerpt(problems[0])
+            );
         }
     }
 }

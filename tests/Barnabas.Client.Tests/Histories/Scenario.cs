@@ -224,7 +224,7 @@ internal sealed class Scenario : IDisposable
                 < 5 => Output,
                 var other => Inputs[other % Inputs.Length],
             };
-            Log.Note($"moving the leader of {partition}");
+            Log.Note($"{Observer} moves the leader of {partition}");
             await Cluster.MoveLeaderAsync(partition);
         }
     }

@@ -59,6 +59,16 @@ internal sealed class AssignedPartition(TopicPartition partition)
         set => Change(ref field, value);
     }
 
+    /// <summary>
+    /// Whether a rejected position is being checked. The result applies only to that position, so the responses of other brokers are
+    /// ignored meanwhile.
+    /// </summary>
+    public bool IsRevalidating
+    {
+        get;
+        set => Change(ref field, value);
+    }
+
     /// <summary>The end of the backoff after an error, in monotonic microseconds.</summary>
     public long BackoffUntilUs
     {
@@ -119,7 +129,7 @@ internal sealed class AssignedPartition(TopicPartition partition)
     /// <summary>Queues the partition when its backoff ends. Null until it is needed.</summary>
     public LoopTimer? VisitTimer { get; set; }
 
-    public bool IsFetchable => Run is not null && !IsPaused && !IsRevoking && Failure is null;
+    public bool IsFetchable => Run is not null && !IsPaused && !IsRevoking && !IsRevalidating && Failure is null;
 
     /// <summary>Whether a topic ID belongs to a deleted topic of this name.</summary>
     public bool IsDeleted(Uuid topicId) => _deletedTopicIds?.Contains(topicId) == true;
@@ -149,6 +159,7 @@ internal sealed class AssignedPartition(TopicPartition partition)
         Run = new PartitionRun(partition, offset, epoch) { State = IsPaused ? RunState.Paused : RunState.Active, TopicId = topicId };
         FetchOffset = offset;
         FetchEpoch = epoch;
+        IsRevalidating = false;
         BackoffUntilUs = 0;
         ConsecutiveFailures = 0;
         Failure = null;

@@ -88,7 +88,9 @@ internal sealed class OffsetTracker(PartitionRun run)
             _count--;
         }
 
-        run.MarkProcessed(_count > 0 ? GetEntry(0).Offset : _readTo, _epoch);
+        // A gap before the next record can belong to a later epoch than the last processed record. That would look like log truncation.
+        var (offset, epoch) = _count > 0 ? (GetEntry(0).Offset, Math.Max(_epoch, GetEntry(0).Epoch)) : (_readTo, _epoch);
+        run.MarkProcessed(offset, epoch);
     }
 
     private ref Entry GetEntry(int index) => ref _ring[(_first + index) % _ring.Length];

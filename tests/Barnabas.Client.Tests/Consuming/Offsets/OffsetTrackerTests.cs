@@ -27,6 +27,16 @@ public sealed class OffsetTrackerTests
     }
 
     [Fact]
+    public void Offset_after_a_gap_does_not_get_the_epoch_from_before_the_gap()
+    {
+        var open = new OffsetTracker(_run);
+        open.Add(100, 3);
+        open.Add(110, 4);
+        open.Complete(100);
+        Assert.Equal((110, 4), (_run.ProcessedTo, _run.ProcessedEpoch));
+    }
+
+    [Fact]
     public void Offset_gaps_do_not_hold_back_the_offset()
     {
         var open = new OffsetTracker(_run);
