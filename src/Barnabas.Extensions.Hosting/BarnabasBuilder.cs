@@ -391,7 +391,7 @@ public sealed class BarnabasBuilder
 
             // The consumer commits a record once it is forwarded, so the forwarded copy must not be lost.
             forwarding.Acks = Acks.All;
-            var forwarder = new FailedRecordForwarder(forwarding, groupId);
+            var forwarder = new FailedRecordForwarder(new ForwardingProducers(forwarding, options.Consumer), groupId);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             return new HostedConsumer(topic, options, createHandlers(services, forwarder), forwarder, health, logger);
         });

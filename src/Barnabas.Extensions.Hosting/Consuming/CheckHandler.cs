@@ -24,7 +24,12 @@ internal sealed class CheckHandler<TKey, TValue>(
         var outcome = await checker(headers.CreateCheck(deserializer.Deserialize(record)), cancellationToken).ConfigureAwait(false);
         if (OutcomeRecord.Create<byte[]?, byte[]?>(outcome, headers.Topic, headers.Partition, record.Key, headers.Id) is { } outcomeRecord)
         {
-            await forwarder.Producer.SendAsync(outcomeRecord, cancellationToken).ConfigureAwait(false);
+            await forwarder
+                .Producers.SendToConsumerClusterAsync(
+                    producer => producer.SendAsync(outcomeRecord, cancellationToken).AsTask(),
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
         }
     }
 }

@@ -10,34 +10,42 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <summary>
 /// Forwards failed records unchanged, with added headers that describe their origin and their failure. Safe on any thread.
 /// </summary>
-internal sealed class FailedRecordForwarder(ProducerOptions options, string groupId) : IAsyncDisposable
+internal sealed class FailedRecordForwarder(ForwardingProducers producers, string groupId) : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
         Retries = Prefix + "retries";
     private const int MaxMessageChars = 1000;
 
-    private readonly Lazy<Producer<byte[]?, byte[]?>> _producer = new(() => new Producer<byte[]?, byte[]?>(options));
-
-    /// <summary>The hosted consumer's own producer, which is created on first use.</summary>
-    public Producer<byte[]?, byte[]?> Producer => _producer.Value;
+    /// <summary>The hosted consumer's own producers.</summary>
+    public ForwardingProducers Producers => producers;
 
     /// <summary>Returns how often a record from the retry topic of a backoff has passed through the schedule topic.</summary>
     public static int GetRetries(RawRecord record) => Math.Min(CheckHeaders.ReadNumber(record.Headers, Retries) ?? 1, int.MaxValue - 1);
 
-    /// <summary>Sends a record to a retry or dead-letter topic, partitioned by its key, and waits for the acknowledgement.</summary>
-    public async Task SendAsync(
+    /// <summary>Sends a record to a dead-letter topic, partitioned by its key, and waits for the acknowledgement.</summary>
+    public async Task SendDeadLetterAsync(
         RawRecord record,
         string topic,
         Exception error,
         int failures,
         int retries,
         CancellationToken cancellationToken
-    ) => await Producer.SendAsync(CreateRecord(record, topic, error, failures, retries), cancellationToken).ConfigureAwait(false);
+    ) =>
+        await producers
+            .Configured.SendAsync(CreateRecord(record, topic, error, failures, retries), cancellationToken)
+            .ConfigureAwait(false);
+
+    /// <summary>Sends a record to a retry topic, partitioned by its key, and waits for the acknowledgement.</summary>
+    public Task SendRetryAsync(RawRecord record, string topic, Exception error, int failures, CancellationToken cancellationToken) =>
+        producers.SendToConsumerClusterAsync(
+            producer => producer.SendAsync(CreateRecord(record, topic, error, failures, retries: 0), cancellationToken).AsTask(),
+            cancellationToken
+        );
 
     /// <summary>Sends a record to the schedule topic for its next retry, and waits for the acknowledgement.</summary>
     /// <exception cref="BarnabasException">The send failed, or the record would not return to this consumer.</exception>
-    public async Task ScheduleAsync(
+    public Task ScheduleAsync(
         RawRecord record,
         BackoffOptions backoff,
         TimeSpan delay,
@@ -47,8 +55,24 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
         CancellationToken cancellationToken
     )
     {
+        var scheduled = CreateRecord(record, backoff.ScheduleTopic, error, failures, retry) with { Delay = delay };
+        return producers.SendToConsumerClusterAsync(
+            producer => ScheduleAsync(producer, scheduled, backoff, cancellationToken),
+            cancellationToken
+        );
+    }
+
+    public ValueTask DisposeAsync() => producers.DisposeAsync();
+
+    private static async Task ScheduleAsync(
+        Producer<byte[]?, byte[]?> producer,
+        ProduceRecord<byte[]?, byte[]?> record,
+        BackoffOptions backoff,
+        CancellationToken cancellationToken
+    )
+    {
         var topic = backoff.ScheduleTopic;
-        var target = await Producer.Core.ScheduleTopics.VerifyAsync(topic).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var target = await producer.Core.ScheduleTopics.VerifyAsync(topic).WaitAsync(cancellationToken).ConfigureAwait(false);
         if (target is not null && target != backoff.RetryTopic)
         {
             throw new BarnabasException(
@@ -58,12 +82,8 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
             );
         }
 
-        await Producer
-            .SendAsync(CreateRecord(record, topic, error, failures, retry) with { Delay = delay }, cancellationToken)
-            .ConfigureAwait(false);
+        await producer.SendAsync(record, cancellationToken).ConfigureAwait(false);
     }
-
-    public ValueTask DisposeAsync() => _producer.IsValueCreated ? _producer.Value.DisposeAsync() : default;
 
     private ProduceRecord<byte[]?, byte[]?> CreateRecord(RawRecord record, string topic, Exception error, int failures, int retries)
     {

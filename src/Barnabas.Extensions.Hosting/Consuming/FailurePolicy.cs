@@ -58,7 +58,11 @@ internal sealed class FailurePolicy(
             }
             else
             {
-                await forwarder.SendAsync(record, topic, error, failures, retries, cancellationToken).ConfigureAwait(false);
+                var sending =
+                    topic == options.DeadLetterTopic
+                        ? forwarder.SendDeadLetterAsync(record, topic, error, failures, retries, cancellationToken)
+                        : forwarder.SendRetryAsync(record, topic, error, failures, cancellationToken);
+                await sending.ConfigureAwait(false);
                 Log.SentOn(logger, record.Partition.ToString(), record.Offset, failures, topic, error);
             }
 
