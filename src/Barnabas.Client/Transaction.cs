@@ -27,7 +27,7 @@ public sealed class Transaction : ITransaction
         ConsumerGroup group,
         IEnumerable<KeyValuePair<TopicPartition, long>> offsets,
         CancellationToken cancel = default
-    ) => _manager.SendOffsetsAsync(this, group, [.. offsets]).WaitAsync(cancel);
+    ) => _manager.SendOffsetsAsync(this, group, [.. offsets], topics: []).WaitAsync(cancel);
 
     /// <summary>
     /// Waits until all records are written, then commits them. If no response arrives, the commit is in doubt, and calling this method

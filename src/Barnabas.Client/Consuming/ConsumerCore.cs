@@ -14,7 +14,7 @@ namespace Barnabas.Client.Consuming;
 internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 {
     private readonly ClientCore _core;
-    private readonly IRebalanceListener? _listener;
+    private readonly ListenerCalls _listenerCalls;
     private readonly Dictionary<TopicPartition, AssignedPartition> _assigned = [];
     private readonly Fetcher _fetcher;
     private readonly PositionFinder _positions;
@@ -37,7 +37,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         _core = core;
         Settings = settings;
-        _listener = listener;
+        _listenerCalls = new ListenerCalls(core, listener);
         _fetcher = new Fetcher(core, settings, _assigned, this);
         Buffer = new FetchBuffer(_fetcher);
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
@@ -297,7 +297,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             _core.Metadata.AddTopic(partition.Topic);
         }
 
-        NotifyListener(listener => listener.AssignedAsync(partitions), () => FindPositions(partitions));
+        NotifyAssigned([.. partitions.Select(GetAssigned)], Loop.DueIn(Settings.CallTimeoutMs));
     }
 
     public void Revoke(IReadOnlyCollection<TopicPartition> partitions, Action released)
@@ -334,7 +334,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
         if (partitions.Count > 0 && Group is not null)
         {
-            NotifyListener(listener => listener.LostAsync(partitions), () => { });
+            _listenerCalls.Add(listener => listener.LostAsync(partitions), _ => { });
         }
     }
 
@@ -498,7 +498,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         _isReading = true;
         RewindBatch(_lastBatch);
         _lastBatch = [];
-        FindPositions(Errors.ClearReported());
+        var retried = Errors.ClearReported();
+        FindPositions([.. retried.Select(assigned => assigned.TopicPartition)]);
+        RetryAssigned(retried, Loop.DueIn(Settings.CallTimeoutMs), attempt: 1);
         if (_topics.NeedsMetadata)
         {
             _topics.Request();
@@ -577,7 +579,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         var unknown = partitions
             .Select(partition => _assigned.GetValueOrDefault(partition))
             .OfType<AssignedPartition>()
-            .Where(LacksPosition)
+            .Where(assigned => LacksPosition(assigned) && !assigned.AwaitsListener)
             .ToDictionary(assigned => assigned.TopicPartition);
         _positions.Find(
             [.. unknown.Keys],
@@ -705,7 +707,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             }
             else
             {
-                NotifyListener(listener => listener.RevokedAsync(owned), revocation.Released);
+                _listenerCalls.Add(listener => listener.RevokedAsync(owned), _ => revocation.Released());
             }
         });
     }
@@ -762,28 +764,45 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         _assigned.GetValueOrDefault(partition)
         ?? throw new InvalidOperationException($"{partition} is not currently assigned to this consumer.");
 
-    /// <summary>Calls the rebalance listener on the thread pool, where it may block, then continues on the loop.</summary>
-    private void NotifyListener(Func<IRebalanceListener, ValueTask> call, Action next)
+    /// <summary>
+    /// Calls the rebalance listener, and then looks up the positions that it has not set. A listener that throws may have been about to
+    /// seek, so it is retried until the deadline, after which the read loop fails.
+    /// </summary>
+    private void NotifyAssigned(AssignedPartition[] added, long deadlineUs, int attempt = 1)
     {
-        if (_listener is null)
+        var partitions = Array.ConvertAll(added, assigned => assigned.TopicPartition);
+        _listenerCalls.Add(listener => listener.AssignedAsync(partitions), OnCalled);
+
+        void OnCalled(Exception? error)
         {
-            next();
-            return;
+            if (error is null)
+            {
+                Array.ForEach(added, assigned => assigned.AwaitsListener = false);
+                FindPositions(partitions);
+            }
+            else if (Loop.NowUs < deadlineUs)
+            {
+                new LoopTimer(Loop, () => RetryAssigned(added, deadlineUs, attempt + 1)).Set(_core.GetRetryBackoffMs(attempt));
+            }
+            else
+            {
+                var message = $"Cannot start reading, because AssignedAsync of the rebalance listener keeps failing: {error.Message}";
+                foreach (var assigned in added.Where(LacksPosition))
+                {
+                    Errors.Add(assigned, new CallFailure(ErrorCode.UnknownServerError, message, error));
+                }
+
+                ThrowDueError();
+            }
         }
+    }
 
-        Task.Run(async () =>
+    private void RetryAssigned(AssignedPartition[] partitions, long deadlineUs, int attempt)
+    {
+        if (Array.FindAll(partitions, assigned => assigned.AwaitsListener && LacksPosition(assigned)) is [_, ..] waiting)
         {
-            try
-            {
-                await call(_listener).ConfigureAwait(false);
-            }
-            catch (Exception error)
-            {
-                _core.Settings.OnWarning($"the rebalance listener failed: {error}");
-            }
-
-            Loop.Post(new ActionTask(next));
-        });
+            NotifyAssigned(waiting, deadlineUs, attempt);
+        }
     }
 
     /// <summary>A revocation that is waiting for records in progress.</summary>

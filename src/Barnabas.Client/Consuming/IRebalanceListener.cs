@@ -2,10 +2,12 @@ namespace Barnabas.Client.Consuming;
 
 /// <summary>Receives changes to a consumer's assignment (Kafka's <c>ConsumerRebalanceListener</c>).</summary>
 /// <remarks>Methods run on the thread pool, one at a time. Reading, or the rebalance, continues when the returned task completes. An
-/// exception is reported as a warning and has no other effect.</remarks>
+/// exception is reported as a warning.</remarks>
 public interface IRebalanceListener
 {
     /// <summary>Called after partitions are assigned and before they are read. Seek here to choose the start offsets.</summary>
+    /// <remarks>After an exception, it is called again for the partitions without a position. If it still fails after
+    /// <see cref="ConsumerOptions.CallTimeout"/>, the read loop throws.</remarks>
     ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) => default;
 
     /// <summary>

@@ -48,12 +48,12 @@ internal sealed class ReadErrors(FetchBuffer buffer)
     }
 
     /// <summary>Clears the errors that were thrown, and returns their partitions for another attempt.</summary>
-    public TopicPartition[] ClearReported()
+    public AssignedPartition[] ClearReported()
     {
         var retried = _reported.FindAll(partition => partition.Failure is not null && !_failed.Contains(partition));
         retried.ForEach(partition => partition.Failure = null);
         _reported.Clear();
-        return [.. retried.Select(partition => partition.TopicPartition)];
+        return [.. retried];
     }
 
     private bool IsPending(AssignedPartition partition) =>

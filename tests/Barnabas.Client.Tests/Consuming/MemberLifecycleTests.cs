@@ -53,7 +53,7 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     }
 
     [Fact]
-    public async Task Listener_exception_is_reported_and_ignored()
+    public async Task Listener_exception_is_reported_and_reading_continues()
     {
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 3);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
@@ -310,8 +310,10 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
 
     private sealed class ThrowingListener : IRebalanceListener
     {
+        private int _assignments;
+
         public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
-            throw new InvalidOperationException("the listener's own");
+            _assignments++ == 0 ? throw new InvalidOperationException("the listener's own") : default;
 
         public ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
             throw new InvalidOperationException("the listener's own");

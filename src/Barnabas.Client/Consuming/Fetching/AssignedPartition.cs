@@ -100,6 +100,9 @@ internal sealed class AssignedPartition(TopicPartition partition)
         set => Change(ref field, value);
     }
 
+    /// <summary>Whether the rebalance listener has yet to succeed or seek. Until then, no position is looked up.</summary>
+    public bool AwaitsListener { get; set; } = true;
+
     public PositionSource Source { get; set; }
 
     /// <summary>
@@ -159,6 +162,7 @@ internal sealed class AssignedPartition(TopicPartition partition)
         Run = new PartitionRun(partition, offset, epoch) { State = IsPaused ? RunState.Paused : RunState.Active, TopicId = topicId };
         FetchOffset = offset;
         FetchEpoch = epoch;
+        AwaitsListener = false;
         IsRevalidating = false;
         BackoffUntilUs = 0;
         ConsecutiveFailures = 0;

@@ -1,7 +1,13 @@
+using Barnabas.Base;
+
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>An offset to commit. All records before it are processed.</summary>
-internal readonly record struct ProcessedOffset(PartitionRun Run, long Offset, int LeaderEpoch);
+internal readonly record struct ProcessedOffset(PartitionRun Run, long Offset, int LeaderEpoch)
+{
+    /// <summary>The topic to which the offset belongs. Read it on the client's loop.</summary>
+    public (string Name, Uuid Id) Topic => (Run.TopicPartition.Topic, Run.TopicId);
+}
 
 /// <summary>
 /// Tracks the committed offset of each assigned partition. An offset counts as committed only when the coordinator confirms it, so the next

@@ -22,8 +22,9 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     private const short FirstVersionWithStableOffsets = 7;
 
     private readonly RequestTarget _coordinator = new RequestTarget.Coordinator(CoordinatorKind.Group, groupId);
+    private bool _commitsByTopicId;
 
-    /// <summary>Sends an OffsetCommit request.</summary>
+    /// <summary>Sends an OffsetCommit request. Unless the coordinator is known to check topic IDs, the client checks them first.</summary>
     /// <param name="offsets">The offsets.</param>
     /// <param name="timeoutMs">The time limit for all attempts.</param>
     /// <param name="confirmed">Called for each offset that the coordinator stored.</param>
@@ -42,11 +43,50 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
             return null;
         }
 
+        // The offsets belong to this generation, even if the member joins another one during the check.
         var current = member();
-        var memberId = current?.MemberId ?? "";
-        var generation = current?.Generation ?? -1;
+        var identity = (current, current?.MemberId ?? "", current?.Generation ?? -1);
+        if (offsets.TrueForAll(each => _commitsByTopicId ? each.Run.TopicId != Uuid.Zero : each.Run.TopicId == Uuid.Zero))
+        {
+            return SendCommit(offsets, identity, timeoutMs, confirmed, done);
+        }
+
+        var deadlineUs = core.Loop.DueIn(timeoutMs);
+        var steps = new RequestSteps();
+        var check = TopicIdCheck.Create(_coordinator, [.. offsets.Select(each => each.Topic).Distinct()], (recreated, failure) =>
+        {
+            var valid = offsets.FindAll(each => failure is null && !recreated.Contains(each.Topic));
+            if (recreated.Count > 0)
+            {
+                failure ??= NonRetriableErrors.Create("OffsetCommit", recreated.First().Name, ErrorCode.UnknownTopicId);
+                core.Metadata.Refresh();
+            }
+
+            if (valid.Count == 0)
+            {
+                done(failure);
+                return;
+            }
+
+            var remainingMs = Math.Max(1, (deadlineUs - core.Loop.NowUs) / 1000);
+            steps.Current = SendCommit(valid, identity, remainingMs, confirmed, rejected => done(rejected ?? failure));
+        });
+        steps.Current = check;
+        check.Start(core, timeoutMs);
+        return steps;
+    }
+
+    private RetryingRequest<OffsetCommitResponse> SendCommit(
+        List<ProcessedOffset> offsets,
+        (GroupMembership? Member, string MemberId, int Generation) identity,
+        long timeoutMs,
+        Action<ProcessedOffset> confirmed,
+        Action<CallFailure?> done
+    )
+    {
+        var (current, memberId, generation) = identity;
         var sent = offsets.ToDictionary(each => each.Run.TopicPartition);
-        var topics = offsets.GroupBy(each => (Name: each.Run.TopicPartition.Topic, Id: each.Run.TopicId)).ToList();
+        var topics = offsets.GroupBy(each => each.Topic).ToList();
         var request = new RetryingRequest<OffsetCommitResponse>
         {
             Target = _coordinator,
@@ -85,6 +125,7 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
             {
                 foreach (var topic in response?.Topics ?? [])
                 {
+                    _commitsByTopicId = topic.TopicId != Uuid.Zero;
                     var name = topic.TopicId == Uuid.Zero ? topic.Name : topics.Find(each => each.Key.Id == topic.TopicId)?.Key.Name ?? "";
                     foreach (var partition in topic.Partitions)
                     {
@@ -240,4 +281,12 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                 or ErrorCode.FencedInstanceId
                 or ErrorCode.FencedMemberEpoch
                 or ErrorCode.StaleMemberEpoch;
+
+    /// <summary>Consecutive requests that are aborted as one.</summary>
+    private sealed class RequestSteps : IPendingRequest
+    {
+        public IPendingRequest? Current { get; set; }
+
+        public void Abort(CallFailure failure) => Current?.Abort(failure);
+    }
 }

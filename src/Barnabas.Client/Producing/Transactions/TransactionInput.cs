@@ -16,6 +16,7 @@ internal sealed class TransactionInput
 
     private readonly ConsumerCore _consumer;
     private List<ProcessedOffset>? _offsets;
+    private (string Name, Uuid Id)[] _topics = [];
     private CallFailure? _failure;
     private bool _isSent;
 
@@ -67,6 +68,7 @@ internal sealed class TransactionInput
                     transaction,
                     group,
                     [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
+                    _topics,
                     (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)
                 )
                 .ConfigureAwait(false);
@@ -150,6 +152,7 @@ internal sealed class TransactionInput
             ledger.InDoubt = _offsets = commits
                 .Ledger.GetUncommitted()
                 .FindAll(each => (each.Offset != each.Run.Start || each.Run.HasInheritedRecords) && !commits.IsOfDeletedTopic(each.Run));
+            _topics = [.. _offsets.Select(each => each.Topic).Where(topic => topic.Id != Uuid.Zero).Distinct()];
         }
 
         return GetGroupMetadata();

@@ -131,11 +131,13 @@ internal sealed class TransactionManager
     /// <param name="transaction">The current transaction.</param>
     /// <param name="group">The consumer's group metadata.</param>
     /// <param name="offsets">The offsets.</param>
+    /// <param name="topics">The known IDs of the topics to which the offsets belong.</param>
     /// <param name="onRejected">After a rejection, returns newer group metadata for a retry, or null to fail.</param>
     public async Task SendOffsetsAsync(
         Transaction transaction,
         ConsumerGroup group,
         KeyValuePair<TopicPartition, long>[] offsets,
+        (string Name, Uuid Id)[] topics,
         Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? onRejected = null
     )
     {
@@ -159,7 +161,7 @@ internal sealed class TransactionManager
         {
             while (true)
             {
-                if (await TransactionOffsetSender.SendAsync(_sender, this, group, offsets).ConfigureAwait(false) is not { } failure)
+                if (await TransactionOffsetSender.SendAsync(_sender, this, group, offsets, topics).ConfigureAwait(false) is not { } failure)
                 {
                     return null;
                 }

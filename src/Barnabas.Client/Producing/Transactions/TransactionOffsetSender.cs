@@ -15,7 +15,8 @@ internal static class TransactionOffsetSender
         BatchSender sender,
         TransactionManager manager,
         ConsumerGroup group,
-        KeyValuePair<TopicPartition, long>[] offsets
+        KeyValuePair<TopicPartition, long>[] offsets,
+        (string Name, Uuid Id)[] topics
     )
     {
         var producerId = sender.Identity.ProducerId;
@@ -58,6 +59,7 @@ internal static class TransactionOffsetSender
                     .Select(topic => new TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic
                     {
                         Name = topic.Key,
+                        TopicId = Array.FindAll(topics, known => known.Name == topic.Key) is [var only] ? only.Id : Uuid.Zero,
                         Partitions =
                         [
                             .. topic.Select(offset => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
@@ -70,15 +72,59 @@ internal static class TransactionOffsetSender
                     }),
             ],
         };
-        var failure = await SendRequestAsync<TxnOffsetCommitResponse>(
-                sender,
-                new RequestTarget.Coordinator(CoordinatorKind.Group, group.GroupId),
-                manager.IsImplicit ? LastVersionWithTopicNames : LastVersionWithAddOffsets,
-                GetFirstError,
-                request
-            )
-            .ConfigureAwait(false);
+        var failure = await CommitAsync(sender, request, manager.IsImplicit, topics).ConfigureAwait(false);
         return failure is null ? null : manager.Explain(failure);
+    }
+
+    /// <summary>Commits by topic ID if possible. Otherwise, commits by name, and then verifies the IDs.</summary>
+    private static async Task<CallFailure?> CommitAsync(
+        BatchSender sender,
+        TxnOffsetCommitRequest request,
+        bool isImplicit,
+        (string Name, Uuid Id)[] topics
+    )
+    {
+        var coordinator = new RequestTarget.Coordinator(CoordinatorKind.Group, request.GroupId);
+        var nameVersion = isImplicit ? LastVersionWithTopicNames : LastVersionWithAddOffsets;
+        var maxVersion = isImplicit && request.Topics.TrueForAll(topic => topic.TopicId != Uuid.Zero) ? short.MaxValue : nameVersion;
+        var (isById, isIdUnknown) = (false, false);
+        var failure = await SendRequestAsync<TxnOffsetCommitResponse>(sender, coordinator, maxVersion, Inspect, request)
+            .ConfigureAwait(false);
+        if (isIdUnknown)
+        {
+            // The error does not distinguish a recreated topic from one that the coordinator does not know yet.
+            failure = await SendRequestAsync<TxnOffsetCommitResponse>(sender, coordinator, nameVersion, Inspect, request)
+                .ConfigureAwait(false);
+        }
+
+        return failure
+            ?? (isById || topics.Length == 0 ? null : await VerifyTopicsAsync(sender, coordinator, topics).ConfigureAwait(false));
+
+        ErrorCode Inspect(TxnOffsetCommitResponse response)
+        {
+            var error = GetFirstError(response);
+            isById = response.Topics is [var first, ..] && first.TopicId != Uuid.Zero;
+            isIdUnknown = isById && error == ErrorCode.UnknownTopicId;
+            return isIdUnknown ? ErrorCode.None : error;
+        }
+    }
+
+    private static Task<CallFailure?> VerifyTopicsAsync(BatchSender sender, RequestTarget coordinator, (string Name, Uuid Id)[] topics)
+    {
+        var completion = new TaskCompletionSource<CallFailure?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var check = TopicIdCheck.Create(coordinator, topics, (recreated, failure) =>
+            completion.SetResult(
+                recreated.Count == 0
+                    ? failure
+                    : new CallFailure(
+                        ErrorCode.TransactionAbortable,
+                        $"Cannot commit the offsets of {recreated.First().Name}: the topic was deleted and created again. "
+                            + "Abort the transaction and continue reading"
+                    )
+            )
+        );
+        sender.Core.Run(() => check.Start(sender.Core, sender.Settings.MaxBlockMs));
+        return completion.Task;
     }
 
     private static ErrorCode GetFirstError(TxnOffsetCommitResponse response) =>

@@ -91,6 +91,45 @@ public sealed class ResetTests(BrokersFixture brokers)
         Assert.Equal(["1", "2", "3"], await second.TakeUntilAsync("3"));
     }
 
+    [Theory, InlineData("3.9", false), InlineData("3.9", true), InlineData(null, true)]
+    public async Task Commit_fails_before_the_consumer_has_noticed_the_recreated_topic(string? release, bool isTransactional)
+    {
+        var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        using var proxy = new ProtocolProxy(port) { Release = release is null ? null : new(release) };
+        var hidesMetadata = false;
+        proxy.Intercept = exchange =>
+        {
+            // A transaction omits the offsets of a topic that its consumer knows to be recreated.
+            exchange.Forward();
+            exchange.ClosesConnection = exchange is { Api: ApiKey.Metadata, ClientId: not "producer" } && Volatile.Read(ref hidesMetadata);
+        };
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions
+            {
+                BootstrapServers = proxy.BootstrapServers,
+                ClientId = "producer",
+                TransactionalId = at.Topic,
+            }
+        );
+        await using var consumer = Consumers.Create(proxy.Port, at.Topic, options => options.EnableAutoCommit = false);
+        consumer.Assign(at);
+        await consumer.TakeAsync(3);
+        consumer.Pause(at);
+        Volatile.Write(ref hidesMetadata, isTransactional);
+        await RecreateAsync(port, at.Topic, "1", "2", "3");
+        await using (var transaction = isTransactional ? await producer.BeginTransactionAsync(consumer) : null)
+        {
+            var error = await Assert.ThrowsAsync<BarnabasException>(() => transaction?.CommitAsync() ?? consumer.CommitAsync());
+            Assert.Equal(isTransactional ? ErrorCode.TransactionAbortable : ErrorCode.UnknownTopicId, error.Error);
+        }
+
+        Volatile.Write(ref hidesMetadata, false);
+        Assert.Null(await consumer.GetCommittedOffsetAsync(at));
+        consumer.Resume(at);
+        Assert.Equal(["1", "2", "3"], await consumer.TakeAsync(3));
+    }
+
     [Fact]
     public async Task Queued_records_of_handlers_are_processed_before_the_position_is_reset()
     {

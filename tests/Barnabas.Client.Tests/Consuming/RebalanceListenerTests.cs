@@ -1,0 +1,72 @@
+using System.Collections.Concurrent;
+using Barnabas.Client.Consuming;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Client.Tests.Consuming;
+
+/// <summary>Tests a rebalance listener that fails to load the offset to which it seeks.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceListener
+{
+    private readonly ConcurrentQueue<string> _calls = new();
+    private Consumer<string, string> _consumer = null!;
+    private Func<TopicPartition, long> _loadOffset = null!;
+
+    [Fact]
+    public async Task Listener_is_called_again_for_the_partitions_without_a_position()
+    {
+        _loadOffset = partition => partition.Partition == 1 && _calls.Count < 3 ? throw new IOException() : 1;
+        await using var consumer = Assign(callTimeoutMs: int.MaxValue);
+        Assert.Equal(["b", "b"], await consumer.TakeAsync(2));
+        Assert.Equal(["0 1", "1", "1"], _calls);
+    }
+
+    [Fact]
+    public async Task Lasting_failure_ends_the_read_loop_and_the_next_loop_calls_the_listener_again()
+    {
+        _loadOffset = _ => throw new IOException();
+        await using var consumer = Assign(callTimeoutMs: 1);
+        Assert.IsType<IOException>((await Assert.ThrowsAsync<BarnabasException>(() => consumer.TakeAsync(1))).InnerException);
+        _loadOffset = _ => 1;
+        Assert.Equal(["b", "b"], await consumer.TakeAsync(2));
+    }
+
+    [Fact]
+    public async Task Listener_calls_do_not_overlap()
+    {
+        var release = new TaskCompletionSource<long>();
+        _loadOffset = _ => release.Task.Result;
+        await using var consumer = Assign(callTimeoutMs: int.MaxValue);
+        Polling.Until(() => !_calls.IsEmpty);
+        consumer.Assign([.. consumer.Assignment]);
+        await consumer.GetEndOffsetAsync(consumer.Assignment.First());
+        var overlapping = _calls.Count - 1;
+        release.SetResult(0);
+        Assert.Equal(0, overlapping);
+        Polling.Until(() => _calls.Count == 2);
+    }
+
+    ValueTask IRebalanceListener.AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
+    {
+        _calls.Enqueue(string.Join(' ', partitions.Select(partition => partition.Partition)));
+        foreach (var partition in partitions)
+        {
+            _consumer.Seek(partition, _loadOffset(partition));
+        }
+
+        return default;
+    }
+
+    private Consumer<string, string> Assign(int callTimeoutMs)
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas, partitions: 2));
+        WrittenRecords.Write(port, topic, 0, "a", "b");
+        WrittenRecords.Write(port, topic, 1, "a", "b");
+        _consumer = Consumers.Create(port, configure: options =>
+            (options.RebalanceListener, options.CallTimeoutMs) = (this, callTimeoutMs)
+        );
+        _consumer.Assign(new(topic, 0), new(topic, 1));
+        return _consumer;
+    }
+}
