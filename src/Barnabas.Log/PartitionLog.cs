@@ -71,7 +71,7 @@ public sealed class PartitionLog
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         _view = CreateView();
         HasLostEnd = loaded.HasLostEnd;
-        HadSegments = loaded.HadSegments;
+        Origin = loaded.Origin;
         FindMissing();
     }
 
@@ -149,8 +149,8 @@ public sealed class PartitionLog
     /// <summary>Whether the log was opened without flushed segments that it had at its end.</summary>
     public bool HasLostEnd { get; }
 
-    /// <summary>Whether the log was opened from existing segments, instead of being created.</summary>
-    public bool HadSegments { get; }
+    /// <inheritdoc cref="LogOrigin"/>
+    public LogOrigin Origin { get; internal set; }
 
     public LogCompaction Compaction { get; }
 

@@ -40,7 +40,7 @@ internal sealed class BrokerTiering : BrokerFeature
     private readonly List<TieringTask> _tasks;
     private readonly DeletedTopicSweep _sweep;
     private readonly LateObjectCleaner _lateObjects;
-    private volatile bool _isStalled;
+    private readonly DeletionDelay _delay;
 
     public BrokerTiering(BrokerContext broker, BrokerTieringDependencies dependencies)
     {
@@ -78,14 +78,14 @@ internal sealed class BrokerTiering : BrokerFeature
             VerifyOwner = guard.VerifyOwner,
             IsOwner = guard.IsOwner,
             GetOwnershipVersion = () => ownership.Version,
-            MayLeadWithoutStore = () => guard.HasRecords && (!guard.IsReachable || _isStalled),
+            IsNewlyStarted = () => _delay!.IsNewlyStarted,
             RecoversLeaders = () => broker.Live.Broker.Boolean("barnabas.tier.leader.recovery.enable"),
             OnLeaderRecovered = dependencies.OnLeaderRecovered,
             Warn = message => broker.Log.Warn("tiering", message),
             MarkDirectories = dependencies.Files.Mark,
             Catalogs = backups,
             Clock = broker.Clock,
-            GetLineage = () => broker.Metadata.Image.Lineage,
+
             CreateRandomId = CreateRandomId,
             GetTrustedTimeMs = GetTrustedTimeMs,
             HasValidSession = dependencies.HasValidSession,
@@ -98,7 +98,8 @@ internal sealed class BrokerTiering : BrokerFeature
 
         // This also runs on a broker without tiered replicas, because the others wait for its proof of access.
         _storeCheck = new(_loop, _tier, "checking the store", guard.Maintain);
-        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, new(broker, _tier, dependencies.Store, keys));
+        _delay = new DeletionDelay(broker, _tier, dependencies.Store, keys);
+        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, _delay);
         _lateObjects = new LateObjectCleaner(_loop, _tier);
         _tasks =
         [
@@ -191,8 +192,7 @@ internal sealed class BrokerTiering : BrokerFeature
     private void ReportStall()
     {
         const string Subject = "accessing the store";
-        _isStalled = _workers.HasOverdueJob;
-        if (_isStalled)
+        if (_workers.HasOverdueJob)
         {
             _tier.Failures.Report(
                 FailureKind.Tiering,

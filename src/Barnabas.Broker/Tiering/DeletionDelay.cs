@@ -7,26 +7,41 @@ using Barnabas.Cluster.Tiering;
 namespace Barnabas.Broker.Tiering;
 
 /// <summary>
-/// Keeps the objects of deleted topics for a period, because a copy of the cluster may have deleted them by mistake. The store has the
-/// beginning of each period, so restarts do not extend it. Owned by one worker at a time; blocks.
+/// Keeps deleted objects for a period, because a copy of the cluster may have deleted them by mistake. The store has the beginning of each
+/// topic's period, so restarts do not extend it. Owned by one worker at a time; blocks.
 /// </summary>
 internal sealed class DeletionDelay(BrokerContext broker, TieringDependencies tier, IObjectStore store, StoreKeys keys)
 {
-    private Dictionary<(Uuid TopicId, int Owner), long> _sinceMs = [];
+    // By default, this is an hour. A longer time could keep a broker that restarts regularly from ever deleting a segment.
+    private const double StartIntervals = 120;
 
-    /// <summary>Begins the periods of newly deleted topics, and returns the topics whose periods have passed.</summary>
+    private readonly long _startUs = broker.Clock.MonotonicUs;
+    private Dictionary<(Uuid TopicId, int Owner), long> _sinceMs = [];
+    private HashSet<Uuid> _expired = [];
+
+    /// <summary>Whether the deleted segments of existing topics are still kept. Thread-safe; does not block.</summary>
+    public bool IsNewlyStarted => broker.Clock.MonotonicUs - _startUs < 1000 * Math.Min(PeriodMs, StartIntervals * tier.TaskIntervalMs);
+
+    private long PeriodMs => broker.Live.Broker.Long("barnabas.tier.deleted.topic.retention.ms");
+
+    /// <summary>Begins the periods of newly deleted topics. Returns those whose periods have passed, and deletes their catalogs.</summary>
     public HashSet<Uuid> SelectExpired(List<Uuid> topics)
     {
         var owner = tier.GetOwnershipVersion();
-        var periodMs = broker.Live.Broker.Long("barnabas.tier.deleted.topic.retention.ms");
         _sinceMs = topics.ToDictionary(id => (id, owner), id => _sinceMs.TryGetValue((id, owner), out var known) ? known : Begin(id));
-        return [.. topics.Where(id => periodMs == 0 || tier.GetTrustedTimeMs() - _sinceMs[(id, owner)] >= periodMs)];
+        HashSet<Uuid> expired = [.. topics.Where(id => PeriodMs == 0 || tier.GetTrustedTimeMs() - _sinceMs[(id, owner)] >= PeriodMs)];
+        foreach (var id in expired.Except(_expired))
+        {
+            tier.VerifyOwner();
+            tier.Catalogs.DeleteCatalogs(id);
+        }
+
+        return _expired = expired;
     }
 
     private long Begin(Uuid topicId)
     {
         tier.VerifyOwner();
-        tier.Catalogs.DeleteCatalogs(topicId);
         var folder = $"{keys.Deletions}{topicId}/";
         if (store.ListNames(folder).Min(name => store.FindNumber(folder + name)) is { } sinceMs)
         {

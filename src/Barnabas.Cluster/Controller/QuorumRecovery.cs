@@ -13,10 +13,8 @@ namespace Barnabas.Cluster.Controller;
 /// </summary>
 public static class QuorumRecovery
 {
-    /// <summary>
-    /// The increment for leader and partition epochs. Exceeds the number of changes to one partition that this log can be missing.
-    /// </summary>
-    public const int EpochStep = 10_000;
+    /// <inheritdoc cref="PartitionImage.RecoveryEpochStep"/>
+    public const int EpochStep = PartitionImage.RecoveryEpochStep;
 
     /// <summary>The increment for the next producer ID.</summary>
     public const long ProducerIdStep = (long)EpochStep * ProducerIdBlocks.BlockLength;

@@ -13,6 +13,9 @@ public sealed record PartitionImage
     /// <summary>The leader ID in a <see cref="PartitionChangeRecord"/> that does not change the leader.</summary>
     public const int LeaderUnchanged = -2;
 
+    /// <summary>What a quorum recovery adds to both epochs. It exceeds the number of changes that a controller can be missing.</summary>
+    public const int RecoveryEpochStep = 10_000;
+
     /// <summary>The node IDs of all replicas, preferred leader first.</summary>
     public required ImmutableArray<int> Replicas { get; init; }
 
@@ -44,6 +47,9 @@ public sealed record PartitionImage
 
     /// <summary>True from an unclean election until the leader reports that it has recovered.</summary>
     public bool IsRecovering { get; init; }
+
+    /// <summary>Whether the leader is known to have succeeded itself, as after a crash of all replicas. Snapshots omit this fact.</summary>
+    public bool IsReelected { get; private init; }
 
     /// <summary>
     /// Returns the log directory of a broker's replica, or <see cref="DirectoryIds.Unassigned"/> if the broker has no replica.
@@ -93,6 +99,7 @@ public sealed record PartitionImage
             Leader = elects ? change.Leader : Leader,
             LeaderEpoch = elects ? LeaderEpoch + 1 : LeaderEpoch,
             PartitionEpoch = PartitionEpoch + 1,
+            IsReelected = elects && change.Leader != Leader ? LastKnownElr is [var last] && last == change.Leader : IsReelected,
             IsRecovering = change.LeaderRecoveryState < 0 ? IsRecovering : change.LeaderRecoveryState == 1,
         };
     }

@@ -308,13 +308,7 @@ public sealed class MirrorLeader : ReplicaExtension
         _replica.PublishStaged();
         foreach (var producer in FindOpenTransactions())
         {
-            using var marker = MarkerBatch.Create(
-                producer.ProducerId,
-                (short)producer.Epoch,
-                isCommit: false,
-                Math.Max(0, producer.CoordinatorEpoch),
-                _replica.Shard.Loop.NowWallMs
-            );
+            using var marker = MarkerBatch.CreateAbort(producer, _replica.Shard.Loop.NowWallMs);
             Write(marker.Written, Log.LogEndOffset);
         }
     }

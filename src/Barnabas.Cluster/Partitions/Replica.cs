@@ -437,7 +437,8 @@ public sealed class Replica
         }
 
         // Every proposal also reports the end of a recovery, which the next leader would otherwise repeat.
-        var hasRecovered = _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_], Config.Tiering: not null } && _failure is null;
+        var hasRecovered =
+            _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_] } && _failure is null && Extensions.MustRecover(_state);
         return Followers.Propose(_nodeId) ?? (hasRecovered ? new(_state.LeaderEpoch, _state.PartitionEpoch, [(_nodeId, -1)]) : null);
     }
 

@@ -32,6 +32,9 @@ public sealed record ReplicaState(
     /// <summary>Whether the last election was unclean, and the leader has not reported its recovery to the controller.</summary>
     public bool IsUncleanlyElected { get; init; }
 
+    /// <inheritdoc cref="PartitionImage.IsReelected"/>
+    public bool IsReelected { get; init; }
+
     internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) =>
         new(
             partition.Leader,
@@ -44,5 +47,6 @@ public sealed record ReplicaState(
         )
         {
             IsUncleanlyElected = partition.IsRecovering,
+            IsReelected = partition.IsReelected,
         };
 }

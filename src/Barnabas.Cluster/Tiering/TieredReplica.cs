@@ -205,12 +205,16 @@ public sealed class TieredReplica : RemoteLog
     public override long GetStartOffset(long highWatermark) => RecoveredStart;
 
     /// <inheritdoc/>
-    public override bool MustRecover(ReplicaState state) => Tier.RecoversLeaders() && LeaderRecovery.IsNeeded(Replica, state);
+    public override bool MustRecover(ReplicaState state) => RecoveryRules.IsNeeded(Replica, state);
 
     /// <inheritdoc/>
     public override void OnStateChanged(ReplicaState state)
     {
         RecoveredStart = state.IsLeader ? RecoveredStart : 0;
+        if (Replica.Failure is null)
+        {
+            Replica.TryRun(() => RecoveryRules.UpdateMarker(Replica));
+        }
 
         // Another broker may have led since the running recovery began.
         _recovery?.Stop();

@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Downloads;
@@ -85,11 +84,11 @@ public sealed record TieringDependencies
     /// <summary>Like <see cref="VerifyOwner"/>, but returns false if another cluster with the same ID is the owner.</summary>
     public required Func<bool> IsOwner { get; init; }
 
-    /// <summary>Returns a number that changes while another cluster owns the store, and may replace this cluster's backups.</summary>
+    /// <summary>Returns a number that changes when this cluster loses or regains the store, whose backups may then differ.</summary>
     public required Func<int> GetOwnershipVersion { get; init; }
 
-    /// <summary>Returns true if the store is unavailable, and this broker still has the disks with which it has used the store.</summary>
-    public required Func<bool> MayLeadWithoutStore { get; init; }
+    /// <summary>Returns true while this broker may belong to a fresh copy of the cluster, which has won the store by mistake.</summary>
+    public required Func<bool> IsNewlyStarted { get; init; }
 
     /// <summary>Returns <c>barnabas.tier.leader.recovery.enable</c>.</summary>
     public required Func<bool> RecoversLeaders { get; init; }
@@ -102,8 +101,6 @@ public sealed record TieringDependencies
 
     /// <summary>Makes earlier releases reject this broker's log directories. Blocks.</summary>
     public required Action MarkDirectories { get; init; }
-
-    public required Func<ClusterLineage> GetLineage { get; init; }
 
     public required IClock Clock { get; init; }
 

@@ -2,6 +2,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Segments;
+using Barnabas.Log.Tiering;
 
 namespace Barnabas.Log.Recovery;
 
@@ -44,8 +45,8 @@ internal sealed class LoadedLog
     /// <inheritdoc cref="PartitionLog.HasLostEnd"/>
     internal bool HasLostEnd { get; init; }
 
-    /// <inheritdoc cref="PartitionLog.HadSegments"/>
-    internal bool HadSegments { get; init; }
+    /// <inheritdoc cref="LogOrigin"/>
+    internal LogOrigin Origin { get; init; } = LogOrigin.Created;
 
     internal long LogStartOffset { get; init; }
 

@@ -6,6 +6,7 @@ using Barnabas.Log.Flushing;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Segments;
+using Barnabas.Log.Tiering;
 
 namespace Barnabas.Log.Recovery;
 
@@ -167,7 +168,10 @@ internal sealed class LogLoader(LogOpenRequest request)
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
                 HasLostEnd = _hasLostEnd,
-                HadSegments = hadSegments,
+                Origin =
+                    _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
+                    : hadSegments ? LogOrigin.Kept
+                    : LogOrigin.Created,
                 LogStartOffset = logStart,
                 LogEndOffset = _logEnd,
                 HighWatermark = highWatermark,

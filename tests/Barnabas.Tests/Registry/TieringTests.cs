@@ -40,6 +40,35 @@ public sealed class TieringTests : RestoredNodes
     }
 
     [Fact]
+    public async Task Schemas_of_a_previous_owner_are_restored_with_its_generation()
+    {
+        Node.ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ";
+        await StartWithHistoryAsync();
+        await RegisterAndLoseDisksAsync("a");
+        await StartAsync();
+        var generation = Transfer(Node).Split(' ', '\n').Single(word => word.Contains("-transfer")).Trim().TrimEnd('.');
+        await RegisterAndLoseDisksAsync("b");
+        Node.ClusterId = null;
+
+        await RestoreAsync("--backup", generation);
+
+        await using var restored = new TestRegistry(Node.Running);
+        await restored.RunAsync("GET /schemas/ids/1 -> ~@a");
+
+        async Task RegisterAndLoseDisksAsync(string name)
+        {
+            await using (var registry = new TestRegistry(Node.Running))
+            {
+                Assert.Equal(1, (await registry.RegisterAsync("s", Avro(name))).Id);
+                Polling.Until(() => OpenBackups().ReadSchemas() is [_, ..]);
+                AwaitBackup();
+            }
+
+            await LoseDisksAsync();
+        }
+    }
+
+    [Fact]
     public async Task Topic_gains_a_replica_when_a_broker_joins()
     {
         await Node.Start();

@@ -66,7 +66,7 @@ internal static class ElectCommand
                 Console.Error.WriteLine(
                     "Warning: an unclean election loses data. Acknowledged records that the new leader lacks are "
                         + "deleted from every replica. If a broker with the newest records can return, start it instead. "
-                        + "A tiered partition keeps its uploaded records if this cluster owns the store."
+                        + "A tiered partition keeps its uploaded records."
                 );
             }
 

@@ -46,7 +46,16 @@ internal static class RecoverQuorumCommand
             output.Write(FormatState(config, state));
             if (state.Voters is [var voter] && voter == config.NodeId)
             {
+                // A single controller can have lost metadata too, if it was restored from a backup.
+                if (execute)
+                {
+                    OfflineController.BecomeOnlyVoter(config);
+                }
+
                 output.WriteLine($"Node {voter} is already the only voter. Start it.");
+                output.WriteLine(
+                    $"{(execute ? "It now skips" : "With --execute, it skips")} the epochs and producer IDs of any lost metadata."
+                );
             }
             else if (!execute)
             {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Tiering.Restoring;
 using Barnabas.App.Output;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -7,6 +8,7 @@ using Barnabas.Broker.Platform;
 using Barnabas.Broker.Tiering.Backups;
 using Barnabas.Broker.Tiering.Ownership;
 using Barnabas.Broker.Tiering.Stores;
+using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Operations.RecordSearch;
 using Barnabas.Operations.Text;
 
@@ -77,7 +79,7 @@ internal static class TierTransferCommand
             After the transfer:
               - The current owner cannot upload or delete. If it runs version 0.2.0, stop it first.
               - Its backups and the segments that only it has uploaded stay in the store, for 'barnabas tier restore --backup'.
-              - The new owner does not serve those segments, and reuses their offsets.
+              - The new owner does not serve those segments, and reuses their offsets, unless it has recovered its quorum.
               - The new owner's retention and deletions, including earlier ones, apply to the segments that both clusters share.
             """
         );
@@ -98,6 +100,13 @@ internal static class TierTransferCommand
         // The previous owner's metadata must not win a restore, and its deletions must not shorten the new owner's periods.
         backups.DeleteBrokers();
         store.DeleteFolder(keys.Deletions);
+        ConcurrentRequests.ForEach(backups.ListCatalogs(), id =>
+        {
+            if (backups.ReadCatalog(id.TopicId, id.Index) is { IsForeign: false } catalog)
+            {
+                backups.Write(new RemotePartition(catalog.Topic, id.TopicId, id.Index), catalog with { IsForeign = true });
+            }
+        });
         tokens.List().FindAll(name => name != Fence).ForEach(tokens.Delete);
         if (token.TimelineId != OwnerToken.NoTimeline)
         {

@@ -8,7 +8,7 @@ internal static class TieredKeys
         barnabas.tier.credentials | string | static | read-only | [static, aws]
             The source of the bucket's credentials: the two configured keys, or the AWS SDK's chain, which ends at the instance metadata.
         barnabas.tier.deleted.topic.retention.ms | long | 604800000 | cluster-wide | [0,...]
-            How long the remote segments of a deleted topic stay in the store.
+            How long the remote segments of a deleted topic stay in the store. It also caps the delay of other deletions after a start.
         barnabas.tier.leader.recovery.enable | boolean | true | cluster-wide
             Whether a leader that has lost records continues after the uploaded ones. If false, it discards them, and reuses their offsets.
         follower.fetch.last.tiered.offset.enable | boolean | false | cluster-wide

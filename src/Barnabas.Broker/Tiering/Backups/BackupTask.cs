@@ -30,7 +30,7 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
     private double _dueUs;
 
     // The topics that were tiered at the last backup. Only the worker uses them.
-    private List<Uuid>? _tiered;
+    private List<TopicBackup>? _tiered;
 
     protected override void BeginRound()
     {
@@ -76,14 +76,20 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
         folder.Write(broker.Config.NodeId, backup);
 
         // After a start, only the controller's note proves that tiering has ended. Other catalogs may belong to an abandoned history.
-        List<Uuid> tiered = [.. backup.Topics.Where(topic => topic.Retention is not null).Select(topic => topic.Id)];
+        List<TopicBackup> tiered = [.. backup.Topics.Where(topic => topic.Retention is not null)];
         _tiered ??=
         [
-            .. backup
-                .Topics.Where(topic => image.Configs.Find(new(ConfigKind.Topic, topic.Name), TieredTopics.HistoryKey) is not null)
-                .Select(topic => topic.Id),
+            .. backup.Topics.Where(topic => image.Configs.Find(new(ConfigKind.Topic, topic.Name), TieredTopics.HistoryKey) is not null),
         ];
-        _tiered.Except(tiered).ToList().ForEach(folder.DeleteCatalogs);
+        foreach (var ended in _tiered.ExceptBy(tiered.Select(topic => topic.Id), topic => topic.Id))
+        {
+            // The catalogs of a deleted topic stay as long as its segments.
+            if (image.Topics.Find(ended.Id) is not null || !Tier.Objects.HasObjects(ended.Name, ended.Id))
+            {
+                folder.DeleteCatalogs(ended.Id);
+            }
+        }
+
         _tiered = tiered;
     }
 

@@ -16,10 +16,12 @@ internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependen
     private OwnerToken? _written;
     private volatile Position? _start;
     private volatile bool _continuesBackups;
-    private int _denials;
 
-    /// <summary>Changes whenever another cluster is found to own the store. That cluster may have replaced any backup.</summary>
-    public int Version => Volatile.Read(ref _denials);
+    // This is odd while another cluster owns the store.
+    private int _version;
+
+    /// <summary>Changes when this cluster loses or regains the store. The other owner may have replaced any backup.</summary>
+    public int Version => Volatile.Read(ref _version);
 
     /// <summary>Returns whether this cluster may change the store. If so, the store has a token of the current timeline.</summary>
     public bool IsOwner()
@@ -78,10 +80,12 @@ internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependen
         _start ??= new(image.EndOffset, image.TimestampMs);
         if (stored.TrueForAll(name => Contains(image.Lineage, name)) && ContinuesBackups(image.Lineage, stored))
         {
+            var denied = Version | 1;
+            Interlocked.CompareExchange(ref _version, denied + 1, denied);
             return true;
         }
 
-        Interlocked.Increment(ref _denials);
+        Interlocked.Or(ref _version, 1);
         return dependencies.HasValidSession()
             ? false
             : throw new TieredStorageException("the broker cannot verify the owner of the store without a controller session");

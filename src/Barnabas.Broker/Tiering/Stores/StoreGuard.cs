@@ -16,15 +16,7 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
 {
     // The registrations whose proofs this broker has seen.
     private ImmutableHashSet<string> _proven = [];
-    private volatile bool _hasSeenClaim,
-        _hasRecords,
-        _isReachable = true;
-
-    /// <summary>Whether the log directories were marked at the last check, which shows that they are not new.</summary>
-    public bool HasRecords => _hasRecords;
-
-    /// <summary>Whether the last check has found the store.</summary>
-    public bool IsReachable => _isReachable;
+    private volatile bool _hasSeenClaim;
 
     private IObjectStore Store => dependencies.Store;
 
@@ -65,17 +57,7 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
     /// <summary>Returns false if another cluster with the same ID owns the store, and throws for any other obstacle.</summary>
     public bool IsOwner()
     {
-        try
-        {
-            VerifyClaim();
-            _isReachable = true;
-        }
-        catch (TieredStorageException)
-        {
-            _isReachable = false;
-            throw;
-        }
-
+        VerifyClaim();
         return ownership.IsOwner();
     }
 
@@ -85,7 +67,7 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
     /// </summary>
     private void VerifyClaim()
     {
-        var hasRecords = _hasRecords = dependencies.Files.FindMarker() is not null;
+        var hasRecords = dependencies.Files.FindMarker() is not null;
         var hasClaimed = _hasSeenClaim || hasRecords;
         var owners = keys.ListOwners(Store);
         if (owners.Count == 0 && !hasClaimed)

@@ -32,6 +32,9 @@ internal sealed class StoreKeys(BrokerConfig config)
     /// <summary>Returns the IDs of the clusters that claim the prefix. Blocks.</summary>
     public List<string> ListOwners(IObjectStore store) => store.ListNames(Owners);
 
+    /// <summary>Returns the IDs in <see cref="Deletions"/>. Blocks.</summary>
+    public HashSet<string> ListDeletedTopics(IObjectStore store) => [.. store.ListNames(Deletions).Select(name => name.Split('/')[0])];
+
     /// <summary>Throws unless a cluster is the only owner. A cluster with tiered records would lose them by changing its prefix.</summary>
     public void VerifyOwner(IObjectStore store, List<string> owners, string clusterId, bool hasRecords)
     {

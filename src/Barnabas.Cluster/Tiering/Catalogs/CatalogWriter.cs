@@ -70,7 +70,7 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
     {
         var previous = Tier.Catalogs.ReadCatalog(owner.Partition.TopicId, owner.Partition.Index);
         var catalog = SegmentCatalog.Create(owner.Partition.Topic, _series, view, segments.All, previous);
-        if (!catalog.IsSameAs(previous) || previous!.IsForeign(Tier.GetLineage()))
+        if (!catalog.IsSameAs(previous))
         {
             Tier.VerifyOwner();
             if (!Tier.HasValidSession() || owner.Replica.CheckLeader(_source.LeaderEpoch) != ErrorCode.None)
@@ -78,7 +78,7 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
                 return null;
             }
 
-            Tier.Catalogs.Write(owner.Partition, catalog with { Timeline = Tier.GetLineage().Current?.Id });
+            Tier.Catalogs.Write(owner.Partition, catalog);
         }
 
         return catalog;

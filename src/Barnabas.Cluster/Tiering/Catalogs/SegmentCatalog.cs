@@ -22,8 +22,8 @@ public sealed record SegmentCatalog(string Topic, long StartOffset, EpochEntry[]
     // One would link the manifests. The others bridge lost ones.
     private const int MaxSeriesPerManifest = 16;
 
-    /// <summary>The ID of the writer's timeline, or null if it is unknown. A previous owner of the store has other timelines.</summary>
-    public string? Timeline { get; init; }
+    /// <summary>Whether another cluster with the same ID has written the catalog. A transfer of the store sets this.</summary>
+    public bool IsForeign { get; init; }
 
     /// <summary>Describes the log of the leader that uploads <paramref name="series"/>.</summary>
     public static SegmentCatalog Create(string topic, ulong series, LogView view, RemoteSegment[] segments, SegmentCatalog? previous)
@@ -48,9 +48,6 @@ public sealed record SegmentCatalog(string Topic, long StartOffset, EpochEntry[]
     /// <summary>Returns whether the catalog describes the history that the remote metadata lists, as far as that has segments.</summary>
     public bool Continues(RemoteSegment[] segments) => segments.TakeLast(1).All(Lists);
 
-    /// <summary>Returns whether another cluster with the same ID has written the catalog.</summary>
-    public bool IsForeign(ClusterLineage lineage) => Timeline is not null && lineage.FindEnd(Timeline) < 0;
-
     /// <summary>Returns whether the catalog lists a segment.</summary>
     public bool Lists(RemoteSegment segment) =>
         Array.Exists(Series, end => end.Series == segment.Series && segment.StartOffset < end.EndOffset);
@@ -60,7 +57,7 @@ public sealed record SegmentCatalog(string Topic, long StartOffset, EpochEntry[]
 
     /// <summary>Compares the contents of two catalogs.</summary>
     public bool IsSameAs(SegmentCatalog? other) =>
-        (StartOffset, InferredEnd) == (other?.StartOffset, other?.InferredEnd)
+        (StartOffset, InferredEnd, IsForeign) == (other?.StartOffset, other?.InferredEnd, other?.IsForeign)
         && Epochs.SequenceEqual(other!.Epochs)
         && Series.SequenceEqual(other.Series);
 

@@ -49,6 +49,9 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
 
     internal Dictionary<string, long> List(RemotePartition partition) => store.List(GetFolder(partition)).ToDictionary();
 
+    /// <summary>Returns whether the store has an object in the folder of a topic.</summary>
+    public bool HasObjects(string topic, Uuid topicId) => store.List($"{prefix}{topic}-{topicId}/").Any();
+
     internal bool HasManifest(RemoteSegment segment) => store.FindLength(GetKey(segment, ManifestSuffix)) is not null;
 
     /// <inheritdoc cref="IObjectStore.VerifyPermanent"/>

@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Base.Text;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Segments;
@@ -20,40 +21,24 @@ namespace Barnabas.Cluster.Tiering.Recovery;
 /// </summary>
 internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $"recovering the leader of {owner.Partition}")
 {
-    private const long RetryMs = 10;
+    private const long RetryMs = 10,
+        MaxOptionalSearchMs = 5000;
 
     // The listed segments that are no longer in the store.
     private readonly HashSet<Uuid> _removed = [];
 
-    // Whether the task only waits for the store to confirm what the metadata says.
-    private bool _isConfirming;
+    // Set while the leader has no sign of a loss. An outage of the store must then not stop the partition.
+    private bool _isSearchOptional;
 
     // The partition is unavailable meanwhile.
     protected override double MaxBackoffMs => Math.Min(base.MaxBackoffMs, 2000);
 
     private Replica Replica => Owner.Replica;
 
-    // The crash of a single node during an outage must not stop its empty partitions.
-    private bool MaySkipStore => _isConfirming && Replica is { State.ReplicaCount: 1, Log.HadSegments: true } && Tier.MayLeadWithoutStore();
-
-    /// <summary>Returns whether a replica that becomes the leader may lack uploaded records.</summary>
-    public static bool IsNeeded(Replica replica, ReplicaState state) =>
-        state is { Config.Tiering: not null, LeaderEpoch: > 0 }
-        && (
-            state.IsUncleanlyElected
-            // The controller elects the only replica cleanly, even if its directory was removed.
-            || (state.ReplicaCount == 1 && IsEmpty(replica.View))
-            // A failback empties the replicas whose local records all follow the common end.
-            || (
-                state.Config.FindSettings<MirrorTopicSettings>() is { State: MirrorState.Truncating } mirror
-                && replica.View.LogEndOffset < mirror.GetEnd(replica.Partition.Partition)
-            )
-        );
-
     /// <summary>Starts a round, or ends a recovery that must no longer wait, even if its call to the store hangs.</summary>
     public void Check()
     {
-        if (Replica.State.Config.Tiering is null || !Tier.RecoversLeaders() || !Tier.Metadata.Exists || MaySkipStore)
+        if (Replica.State.Config.Tiering is null || !Tier.RecoversLeaders() || !Tier.Metadata.Exists)
         {
             End();
         }
@@ -67,32 +52,71 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         {
             Owner.Update(segments);
             _removed.Clear();
-            _isConfirming = FindEnd(catalog: null) is null && segments.DeletedEnd <= Replica.View.LogEndOffset;
+            _isSearchOptional =
+                !RecoveryRules.HasLostRecords(Replica)
+                && FindEnd(catalog: null) is null
+                && segments.DeletedEnd <= Replica.View.LogEndOffset;
+            if (_isSearchOptional)
+            {
+                After(MaxOptionalSearchMs, () => EndIfOptional());
+            }
 
-            // The metadata may have been on the lost disk too. A crash alone loses nothing that the only replica has uploaded.
-            var mayHaveLostMetadata = IsEmpty(Replica.View)
-                ? Replica.State.IsUncleanlyElected || !Replica.Log.HadSegments
-                : Replica.State is { IsUncleanlyElected: true, ReplicaCount: > 1 };
-            if ((_isConfirming && !mayHaveLostMetadata) || MaySkipStore)
-            {
-                End();
-            }
-            else
-            {
-                Search(Load);
-            }
+            Search(OnSearched);
         });
 
-    protected override void Fail(Exception error) =>
-        base.Fail(
-            error is TieredStorageException
-                ? new TieredStorageException(
-                    $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
-                )
-                : error
-        );
+    // A quorum recovery skips all epochs and producer IDs that the lost controllers can have used. A restored backup reuses them.
+    protected override bool Accepts(SegmentCatalog catalog) =>
+        base.Accepts(catalog) || Replica.State.LeaderEpoch - catalog.GetHistory().Latest > PartitionImage.RecoveryEpochStep / 2;
 
-    private static bool IsEmpty(LogView view) => view.LogStartOffset == view.LogEndOffset;
+    protected override void OnSegmentsFound() => _isSearchOptional = false;
+
+    protected override void Fail(Exception error)
+    {
+        if (!EndIfOptional())
+        {
+            base.Fail(
+                error is TieredStorageException
+                    ? new TieredStorageException(
+                        $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
+                    )
+                    : error
+            );
+        }
+    }
+
+    private void After(long delayMs, Action action) => new LoopTimer(Owner.Loop, () => Then(action)(null)).Set(delayMs);
+
+    private bool EndIfOptional()
+    {
+        if (_isSearchOptional)
+        {
+            End();
+        }
+
+        return _isSearchOptional;
+    }
+
+    private void OnSearched(SegmentCatalog? catalog, List<RemoteSegment> unverified)
+    {
+        _isSearchOptional = false;
+        var end = FindEnd(catalog)?.End ?? Replica.View.LogEndOffset;
+        var otherEnd = Owner
+            .Segments!.All.Where(segment => segment.LastEpoch >= Replica.State.LeaderEpoch)
+            .Concat(unverified)
+            .Max(segment => (long?)segment.EndOffset);
+        if (otherEnd > end && RecoveryRules.HasLostRecords(Replica))
+        {
+            Fail(
+                new TieredStorageException(
+                    $"the store has records from offset {end} to {otherEnd - 1}, but no catalog shows that they belong to this cluster"
+                )
+            );
+        }
+        else
+        {
+            Load(catalog);
+        }
+    }
 
     // Returns the last range of the latest uploaded history, or null unless that is ahead of the local log.
     private RemoteRange? FindEnd(SegmentCatalog? catalog)
@@ -126,7 +150,6 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
 
     private void Load(SegmentCatalog? catalog)
     {
-        _isConfirming = false;
         var view = Replica.View;
         var start = Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0);
         if (FindEnd(catalog) is { } last)
@@ -175,7 +198,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         Replica.PublishStaged();
         if (Replica.Failure is not null || !Replica.PrepareTruncation())
         {
-            new LoopTimer(Owner.Loop, () => Then(() => Install(prefix))(null)).Set(RetryMs);
+            After(RetryMs, () => Install(prefix));
             return;
         }
 
@@ -205,13 +228,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
     private void Abort(ProducerDescription producer)
     {
         var nowMs = Owner.Loop.NowWallMs;
-        using var marker = MarkerBatch.Create(
-            producer.ProducerId,
-            (short)producer.Epoch,
-            isCommit: false,
-            Math.Max(0, producer.CoordinatorEpoch),
-            nowMs
-        );
+        using var marker = MarkerBatch.CreateAbort(producer, nowMs);
         var length = marker.Written.Length;
         var copy = BufferPool.RentUnpooled(length);
         marker.Written.CopyTo(copy.Span);

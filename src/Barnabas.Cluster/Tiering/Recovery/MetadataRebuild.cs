@@ -23,12 +23,14 @@ internal sealed class MetadataRebuild(TieredReplica owner) : StoreSearch(owner, 
         }
 
         IsSearching = true;
-        Search(_ =>
-        {
-            IsSearching = false;
-            _dueUs = Owner.Loop.NowUs + (1000.0 * RepeatIntervals * Tier.TaskIntervalMs);
-            EndRound();
-        });
+        Search(
+            (_, _) =>
+            {
+                IsSearching = false;
+                _dueUs = Owner.Loop.NowUs + (1000.0 * RepeatIntervals * Tier.TaskIntervalMs);
+                EndRound();
+            }
+        );
     }
 
     protected override void Fail(Exception error)

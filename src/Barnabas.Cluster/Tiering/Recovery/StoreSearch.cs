@@ -14,44 +14,68 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
 
     protected TieredReplica Owner => owner;
 
+    /// <summary>Returns whether this cluster may continue the history in a catalog.</summary>
+    protected virtual bool Accepts(SegmentCatalog catalog) => !catalog.IsForeign;
+
+    /// <summary>Called before lost segments are added to the metadata.</summary>
+    protected virtual void OnSegmentsFound() { }
+
     /// <summary>
-    /// Rebuilds the metadata, and continues with the stored catalog, or with null if the store has none for this cluster's history. The
-    /// log start offset and the epoch history keep deleted and discarded records hidden, as they did before the loss.
+    /// Rebuilds the metadata, and continues with the stored catalog. Its log start offset and epoch history keep deleted and discarded
+    /// records hidden. If the store has no catalog of this history, the task continues with null and the segments that it has not added.
     /// </summary>
-    protected void Search(Action<SegmentCatalog?> next)
+    protected void Search(Action<SegmentCatalog?, List<RemoteSegment>> next)
     {
         var before = owner.Segments!;
-        Run(TierWork.Maintenance, () => ReadStore(before), found => ReadMetadata(owner.Partition, after =>
+        Run(
+            TierWork.Maintenance,
+            () => (Catalog: ReadCatalog(before), Copies: InspectUndecided(before)),
+            found => ReadMetadata(owner.Partition, after =>
                 {
                     owner.Update(after);
-                    var lost = found.Catalog is null ? [] : SelectLost(found.Catalog, found.Copies, before, after);
+                    if (found.Catalog is null || !Accepts(found.Catalog))
+                    {
+                        next(null, SelectUnknown(found.Copies.Select(copy => copy.Segment), before, after));
+                        return;
+                    }
+
+                    var lost = SelectLost(found.Catalog, found.Copies, before, after);
                     if (lost is not [])
                     {
                         Tier.Warn($"adding {Plural.Format(lost.Count, "segment")} of {owner.Partition} from the store to the metadata");
+                        OnSegmentsFound();
                     }
 
-                    Write(lost, () => next(found.Catalog));
-                }));
+                    Write(lost, () => next(found.Catalog, []));
+                })
+        );
     }
 
-    // Runs on a worker.
-    private (SegmentCatalog? Catalog, List<InspectedSegment> Copies) ReadStore(RemoteSegments known)
+    private static List<RemoteSegment> SelectUnknown(IEnumerable<RemoteSegment> stored, RemoteSegments before, RemoteSegments after) =>
+        [.. stored.ExceptBy(before.All.Concat(after.All).Select(segment => segment.Id), segment => segment.Id)];
+
+    // Runs on a worker. The check of the owner also throws for a missing mount, which would look like an empty store.
+    private SegmentCatalog? ReadCatalog(RemoteSegments known)
     {
-        var partition = owner.Partition;
-        if (
-            !Tier.IsOwner()
-            || Tier.Catalogs.ReadCatalog(partition.TopicId, partition.Index) is not { } catalog
-            || catalog.IsForeign(Tier.GetLineage())
-            || !catalog.Continues(
+        var isOwner = Tier.IsOwner();
+        return
+            Tier.Catalogs.ReadCatalog(owner.Partition.TopicId, owner.Partition.Index) is { } catalog
+            && catalog.Continues(
                 Array.FindAll(known.All, segment =>
                     segment.State == RemoteSegmentState.CopyFinished && segment.EndOffset > catalog.StartOffset
                 )
             )
-        )
-        {
-            return (null, []);
-        }
+            ? catalog with
+            {
+                IsForeign = catalog.IsForeign || !isOwner,
+            }
+            : null;
+    }
 
+    // Runs on a worker.
+    private List<InspectedSegment> InspectUndecided(RemoteSegments known)
+    {
+        var partition = owner.Partition;
         var lengths = Tier.Objects.List(partition);
         var decided = known.All.Where(segment => segment.State != RemoteSegmentState.CopyStarted).SelectMany(Tier.Objects.GetKeys);
         List<InspectedSegment> copies = [];
@@ -74,7 +98,7 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
             }
         }
 
-        return (catalog, copies);
+        return copies;
     }
 
     private List<RemoteSegment> SelectLost(
@@ -86,7 +110,7 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
     {
         var listed = new LogHistory(catalog, copies).Listed;
         var ranges = new RemoteRanges(after.All, catalog.GetHistory());
-        var unknown = listed.ExceptBy(before.All.Concat(after.All).Select(segment => segment.Id), segment => segment.Id).ToList();
+        var unknown = SelectUnknown(listed, before, after);
 
         // A former leader deletes its unfinished attempt. Only a later upload or a local deletion shows that an attempt had finished.
         var finishedEnd = unknown.Select(segment => segment.StartOffset).Append(owner.Replica.View.LocalLogStartOffset).Max();

@@ -34,13 +34,24 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         SetState(segments, RemoteSegmentState.DeleteStarted, started =>
         {
             owner.Update(started);
-            FinishDeletion(segments, finished =>
+            var due = Array.FindAll(segments, segment => !IsHeld(segment));
+            if (due is [])
+            {
+                EndRound();
+                return;
+            }
+
+            FinishDeletion(due, finished =>
             {
                 owner.Update(finished);
                 EndRound();
             });
         });
     }
+
+    // If this cluster is a fresh copy, the original still needs the records that this one trims or expires.
+    private bool IsHeld(RemoteSegment segment) =>
+        segment.Series != owner.Catalog.Series && segment.EndOffset <= owner.Segments!.DeletedEnd && Tier.IsNewlyStarted();
 
     private IEnumerable<RemoteSegment> FindUnneeded()
     {
@@ -61,6 +72,7 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         return owner.Segments!.All.Where(segment =>
             segment.Id != uploader.Current?.Id
             && segment.LastEpoch <= state.LeaderEpoch
+            && !(segment.State == RemoteSegmentState.DeleteStarted && IsHeld(segment))
             && (
                 segment.State == RemoteSegmentState.DeleteStarted
                 || cleanup == RemoteCleanup.All

@@ -1,4 +1,5 @@
 using Barnabas.Base.Bytes;
+using Barnabas.Log.Producers;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Transactions.Markers;
@@ -24,4 +25,8 @@ public static class MarkerBatch
         batch.End();
         return bytes;
     }
+
+    /// <summary>Like <see cref="Create"/>, for a producer's open transaction that no coordinator will end.</summary>
+    public static ByteWriter CreateAbort(ProducerDescription producer, long nowMs) =>
+        Create(producer.ProducerId, (short)producer.Epoch, isCommit: false, Math.Max(0, producer.CoordinatorEpoch), nowMs);
 }

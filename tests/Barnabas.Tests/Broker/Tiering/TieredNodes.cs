@@ -178,6 +178,12 @@ public abstract class TieredNodes : IAsyncDisposable
         AwaitIsr(replicas);
     }
 
+    private protected async Task MoveMetadataAsync(TestNode second)
+    {
+        await Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(MetadataTopic, 0)] = [2] });
+        Assert.Equal(0, new TieredPartition(() => second.Port, MetadataTopic).Start);
+    }
+
     private protected void AwaitIsr(params int[] replicas) =>
         Polling.Until(() =>
             Partition

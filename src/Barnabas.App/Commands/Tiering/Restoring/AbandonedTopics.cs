@@ -34,7 +34,7 @@ internal static class AbandonedTopics
                 topics[name] = new(name, id, counts[id], factor, known?.LeaderEpoch ?? 0, settings, []);
                 plan.Changes.Add(
                     $"The topic {name} returns with the ID {id}{(known is null ? "" : ", and replaces the one in the backup")}. "
-                        + "Deleted records can return, and its retention is unlimited, also on the local disk. "
+                        + "Its retention is unlimited, also on the local disk. "
                         + "Set its configuration, ACLs and group offsets again."
                 );
             }

@@ -46,13 +46,7 @@ internal sealed class InternalBatches(RestorePlan plan, int brokerId, long nowMs
 
     private byte[] CreateAbortMarker(ProducerDescription producer)
     {
-        using var bytes = MarkerBatch.Create(
-            producer.ProducerId,
-            (short)producer.Epoch,
-            isCommit: false,
-            Math.Max(0, producer.CoordinatorEpoch),
-            nowMs
-        );
+        using var bytes = MarkerBatch.CreateAbort(producer, nowMs);
         return bytes.Written.ToArray();
     }
 

@@ -17,6 +17,9 @@ internal sealed class RestorePlan
     /// <summary>The backups that the plan uses.</summary>
     public required BackupFolder Folder { get; init; }
 
+    /// <summary>The last backups of the owner that wrote <see cref="Folder"/>, whose catalogs describe the segments as they are.</summary>
+    public required BackupFolder LatestFolder { get; init; }
+
     /// <summary>The usable generations of the backups in the whole lineage, with the latest first.</summary>
     public required List<BackupGeneration> Generations { get; init; }
 

@@ -61,9 +61,16 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
             .OrderByDescending(backup => backup.TimeMs)
             .SelectMany(backup => backup.Logs)
             .DistinctBy(log => (log.TopicId, log.Partition));
+        var laterTransfer = generations
+            .Where(each => each.ClusterId == sourceId)
+            .Select(each => each.Found)
+            .Reverse()
+            .SkipWhile(each => each.Name != generation)
+            .FirstOrDefault(each => each.IsFromTransfer);
         var plan = new RestorePlan
         {
             Folder = new(store, _keys, sourceId, generation),
+            LatestFolder = new(store, _keys, sourceId, laterTransfer?.Name),
             Generations = generations.ConvertAll(each => each.Found),
             LastBackupMs = lastBackupMs,
             Lineage = [.. lineage.Prepend(sourceId).Distinct()],
@@ -137,11 +144,12 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
     private void AddPartitions(RestorePlan plan, List<TopicBackup> topics, List<StoredPartition> stored, SegmentObjects objects)
     {
         var counts = topics.Where(topic => topic.Retention is not null).ToDictionary(topic => topic.Id, topic => topic.Partitions);
+        var configs = topics.ToDictionary(topic => topic.Id, topic => config.GetTopicConfig(topic.Settings).Log);
         var byUse = stored.ToLookup(each => each.Name.Index < counts.GetValueOrDefault(each.Name.TopicId));
         plan.Abandoned.AddRange(byUse[false]);
         foreach (
             var partition in ConcurrentRequests.Select([.. byUse[true]], each =>
-                RestoredPartition.Create(each, choices.GetTimeMs(each.Name.Topic), objects)
+                RestoredPartition.Create(each, choices.GetTimeMs(each.Name.Topic), objects, configs[each.Name.TopicId])
             )
         )
         {

@@ -116,6 +116,12 @@ internal sealed class RestoreWriter(BrokerConfig config, IObjectStore store, Res
             folder.Write(plan.Schemas);
         }
 
+        // Another deletion of a recovered topic begins a new period.
+        foreach (var id in keys.ListDeletedTopics(store).Intersect(plan.Topics.Select(topic => $"{topic.Id}")))
+        {
+            store.DeleteFolder($"{keys.Deletions}{id}/");
+        }
+
         // A later restore can still select the abandoned partitions.
         ConcurrentRequests.ForEach(plan.Abandoned.FindAll(each => each.Catalog is not null), each =>
             folder.Write(each.Name, each.Catalog!)
@@ -127,7 +133,7 @@ internal sealed class RestoreWriter(BrokerConfig config, IObjectStore store, Res
         {
             var catalog = partition.History.Catalog;
             var history = catalog.GetHistory().With(epochs[partition.Name.TopicId], partition.Prefix.EndOffset);
-            folder.Write(partition.Name, catalog with { Epochs = [.. history.Entries], Timeline = null });
+            folder.Write(partition.Name, catalog with { Epochs = [.. history.Entries], IsForeign = false });
         });
         foreach (var ((topic, index), positions) in plan.Positions)
         {

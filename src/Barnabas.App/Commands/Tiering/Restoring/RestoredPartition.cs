@@ -1,6 +1,9 @@
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Objects;
+using Barnabas.Cluster.Tiering.Recovery;
 using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Log;
+using Barnabas.Log.Segments;
 using Barnabas.Log.Tiering;
 
 namespace Barnabas.App.Commands.Tiering.Restoring;
@@ -28,24 +31,25 @@ internal sealed record RestoredPartition(
     /// <summary>The parts of segments that supply the restored offsets.</summary>
     public RemoteRange[] Ranges => [.. History.Ranges.Between(Prefix.StartOffset, Prefix.EndOffset)];
 
-    /// <summary>Selects a history, and ends it at its last whole segment with an intact producer snapshot. Blocks.</summary>
-    public static RestoredPartition Create(StoredPartition stored, long? historyMs, SegmentObjects objects)
+    /// <summary>Selects a history, and ends it in its last segment with an intact producer snapshot. Blocks.</summary>
+    public static RestoredPartition Create(StoredPartition stored, long? historyMs, SegmentObjects objects, LogConfig config)
     {
         var histories = stored.ListHistories(historyMs);
         var history = histories[0];
         var start = history.Catalog.StartOffset;
         var firstOffset = history.Ranges.Between(start, long.MaxValue) is [var first, ..] ? Math.Max(start, first.Start) : start;
         List<RemoteSegment> unusable = [];
+        var epochs = history.Catalog.GetHistory();
         foreach (
-            var last in history
-                .Members.Select(copy => copy.Segment)
-                .Where(segment => segment.EndOffset > firstOffset)
-                .OrderByDescending(segment => segment.EndOffset)
+            var (last, end) in history
+                .Listed.Select(segment => (Segment: segment, End: segment.FindValidEnd(epochs)))
+                .Where(each => each.End > Math.Max(firstOffset, each.Segment.StartOffset))
+                .OrderByDescending(each => (each.End, -each.Segment.EndOffset))
         )
         {
-            if (objects.TryReadPrefix(last, firstOffset) is { } prefix)
+            if (objects.TryReadPrefix(last, firstOffset) is { } whole)
             {
-                return new(stored, histories, prefix, unusable);
+                return new(stored, histories, PrefixLoader.Shorten(objects, history.Listed, whole, end, config, workers: null), unusable);
             }
 
             unusable.Add(last);

@@ -61,10 +61,22 @@ internal sealed class StoreScanner(IObjectStore store, StoreKeys keys, SegmentOb
 
     private IEnumerable<StoredPartition> ReadCatalogs(List<RemotePartition> named)
     {
-        var folder = plan.Folder;
-        var listed = folder.ListCatalogs();
+        // A deleted topic returns only if the backup or the operator names it.
+        var deleted = keys.ListDeletedTopics(store);
+        deleted.ExceptWith(plan.Backup.Topics.Select(topic => topic.Id).Concat(named.Select(name => name.TopicId)).Select(id => $"{id}"));
+        var listed = plan
+            .LatestFolder.ListCatalogs()
+            .Union(plan.Folder.ListCatalogs())
+            .Where(id => !deleted.Contains($"{id.TopicId}"))
+            .ToList();
         var cataloged = ConcurrentRequests
-            .Select(listed, id => (id.TopicId, id.Index, Catalog: folder.ReadCatalog(id.TopicId, id.Index)))
+            .Select(listed, id =>
+                (
+                    id.TopicId,
+                    id.Index,
+                    Catalog: plan.LatestFolder.ReadCatalog(id.TopicId, id.Index) ?? plan.Folder.ReadCatalog(id.TopicId, id.Index)
+                )
+            )
             .Where(each => each.Catalog is not null)
             .ToDictionary(each => (each.TopicId, each.Index), each => each.Catalog!);
 

@@ -40,7 +40,7 @@ internal static class TierRestoreCommand
         };
         var backup = new Option<string>("--backup")
         {
-            Description = "Use an earlier generation of the settings, schemas, offsets and catalogs, or 'latest'. The plan lists them",
+            Description = "Use an earlier generation of the settings, schemas and offsets, or 'latest'. The plan lists them",
             HelpName = "NAME",
         };
         execute.Arity = force.Arity = keepExpired.Arity = ArgumentArity.Zero;

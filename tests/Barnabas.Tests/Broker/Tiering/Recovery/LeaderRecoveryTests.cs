@@ -76,7 +76,9 @@ public sealed class LeaderRecoveryTests : RestoredNodes
     {
         await StartWithHistoryAsync();
         Store.Fail();
-        await LoseAsync("t");
+        await LoseAsync("t", MetadataTopic);
+        AwaitFailure("recovering the leader of t-0");
+        await RestartAsync();
         AwaitFailure("recovering the leader of t-0");
         Assert.All(
             [
@@ -97,19 +99,6 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         }
 
         Assert.Equal(offset, Partition.Write("X"));
-    }
-
-    [Fact]
-    public async Task Crashed_node_leads_its_full_and_empty_partitions_without_the_store()
-    {
-        await StartAsync(partitions: 2);
-        Partition.Write("abc");
-        Polling.Until(() => Partition.LocalStart == 2);
-        await Node.Stop();
-        File.Delete(Assert.Single(Directory.GetFiles(Node.Data, "*cleanshutdown")));
-        Store.Fail();
-        await Node.Start();
-        Assert.Equal((3, 0), (Partition.Write("d"), GetPartition("t", 1).Write("x")));
     }
 
     [Fact]
@@ -148,8 +137,7 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         await third.Stop();
         await second.Stop();
         var stored = OpenBackups().ReadCatalog(id, 0)!;
-        OpenBackups()
-            .Write(new RemotePartition("t", id, 0), stored with { StartOffset = 3, Timeline = isForeign ? "1-1" : stored.Timeline });
+        OpenBackups().Write(new RemotePartition("t", id, 0), stored with { StartOffset = 3, IsForeign = isForeign });
         await third.Start();
         await Admin.Replicas.ElectUncleanLeadersAsync([new("t", 0)]);
         Assert.Equal(expected, new TieredPartition(() => third.Port).Read());
@@ -184,6 +172,9 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         store.Fail();
         await third.Start();
         await Admin.Replicas.ElectUncleanLeadersAsync([new("t", 0)]);
+        AwaitFailure("recovering the leader of t-0");
+        await third.Stop();
+        await third.Start();
         AwaitFailure("recovering the leader of t-0");
         if (givesUp)
         {
@@ -280,12 +271,6 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         await Node.Stop();
         Array.ForEach(topics, topic => Directory.Delete(Node.At($"data/{topic}-0"), recursive: true));
         await Node.Start();
-    }
-
-    private async Task MoveMetadataAsync(TestNode second)
-    {
-        await Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(MetadataTopic, 0)] = [2] });
-        Assert.Equal(0, new TieredPartition(() => second.Port, MetadataTopic).Start);
     }
 
     private async Task ReplaceDiskAsync(TestNode node)

@@ -201,11 +201,7 @@ public sealed class OwnershipTests : RestoredNodes
         Node.Time = time;
         await StartWithHistoryAsync();
         AwaitBackup();
-        var generations = new BackupGenerations(
-            Store,
-            new(BrokerConfig.FromSettings()),
-            new FileInfo(FindBackup()).Directory!.Parent!.Name
-        );
+        var generations = OpenGenerations();
         var kept = generations.Create(1, isFromTransfer: true, () => { });
         Array.ForEach([2, 3, 4], ms => generations.Create(ms, isFromTransfer: false, () => { }));
         for (var day = 0; day < 3; day++)
@@ -217,6 +213,78 @@ public sealed class OwnershipTests : RestoredNodes
 
         Assert.Equal(kept, Assert.Single(generations.List(), each => each.TimeMs < HourMs).Name);
     }
+
+    [Fact]
+    public async Task Records_that_a_fresh_copy_trims_return_with_the_ownership()
+    {
+        await StartWithHistoryAsync();
+        await Node.Stop();
+        var copy = CreateCopy($"{DeletedRetention} remote.log.manager.task.interval.ms=500");
+        await copy.Start();
+        var copied = new TieredPartition(() => copy.Port);
+        copied.Write("xy");
+        Polling.Until(() => copied.UploadedEnd == 8);
+
+        // Segments are deleted in order, and the copy's own upload is not kept.
+        var own = ListObjects(".log")[^1];
+        copied.DeleteBefore(8);
+        Polling.Until(() => !File.Exists(own));
+        await copy.Stop();
+        await Node.Start();
+        Transfer(Node);
+
+        Assert.Equal("abcdefg", Partition.Read());
+        await AwaitCatalogAsync(catalog => catalog is { StartOffset: 0, IsForeign: false });
+    }
+
+    [Fact]
+    public async Task Trimmed_segments_are_deleted_once_the_broker_has_run_for_a_while()
+    {
+        await StartWithHistoryAsync(DeletedRetention);
+        await RestartAsync();
+
+        Polling.Until(() => Partition.DeleteBefore(6) == ErrorCode.None);
+
+        Polling.Until(() => ListObjects() is []);
+    }
+
+    [Fact]
+    public async Task Deleted_topic_is_restored_only_by_name_and_without_its_trimmed_records()
+    {
+        var id = await StartWithHistoryAsync(DeletedRetention);
+        var marker = Path.Join(Root, $"barnabas/deletions/{id}/1");
+        Partition.DeleteBefore(1);
+        await AwaitCatalogAsync(catalog => catalog.StartOffset == 1);
+        await Admin.Topics.DeleteAsync("t");
+        Polling.Until(() => File.Exists(marker));
+        await LoseDisksAsync();
+
+        Assert.DoesNotContain("--history", RunOffline(Node, "restore", "--force").Errors);
+        await RestoreAsync("--history", $"t={DateTimeOffset.UtcNow:O}");
+
+        Assert.Equal(("bcdef", false), (Partition.Read(), File.Exists(marker)));
+    }
+
+    [Fact]
+    public async Task Daily_generation_is_restored_with_the_later_uploads_and_trims()
+    {
+        await StartWithHistoryAsync();
+        AwaitBackup();
+        var name = OpenGenerations().Create(TieredPartition.NowMs, isFromTransfer: false, () => { })!;
+        await RestartAsync();
+        Partition.Write("hi");
+        Polling.Until(() => Partition.UploadedEnd == 8);
+        Partition.DeleteBefore(1);
+        await AwaitCatalogAsync(catalog => catalog.StartOffset == 1);
+        await LoseDisksAsync();
+
+        await RestoreAsync("--backup", name);
+
+        Assert.Equal("bcdefgh", Partition.Read());
+    }
+
+    private BackupGenerations OpenGenerations() =>
+        new(Store, new(BrokerConfig.FromSettings()), new FileInfo(FindBackup()).Directory!.Parent!.Name);
 
     private TestNode CreateCopy(string settings = "")
     {

@@ -33,8 +33,8 @@ public sealed class RestoredHistoryTests : RestoredNodes
 
         Assert.Contains("another history of t-0, with 2 segments", await RestoreAsync("--history", "latest"));
         Partition.Write("yz!");
-        Polling.Until(() => Partition.LocalStart == 8);
-        Assert.Equal("abcdefyz!", Partition.Read());
+        Polling.Until(() => Partition.LocalStart == 9);
+        Assert.Equal("abcdefgyz!", Partition.Read());
     }
 
     [Fact]
