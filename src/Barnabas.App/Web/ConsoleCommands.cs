@@ -38,7 +38,7 @@ internal sealed class ConsoleCommands : IConsoleCommands
     public Acl CheckAcl(Acl acl)
     {
         var normalized = acl with { Host = AclText.NormalizeHost(acl.Host) };
-        return AclText.FindIneffectiveReason(normalized) is { } reason
+        return AclText.FindIneffectiveReason(normalized, allowsCommas: true) is { } reason
             ? throw new ArgumentException($"This ACL would match nothing: {reason}.")
             : normalized;
     }

@@ -14,7 +14,7 @@ internal static class DenialDiagnosis
     public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken) =>
         [
             .. from acl in await ClusterReader.ListAclsAsync(admin, cancellationToken).ConfigureAwait(false) ?? []
-            let reason = acl.IsDenial ? AclText.FindIneffectiveReason(acl) : null
+            let reason = acl.IsDenial ? AclText.FindIneffectiveReason(acl, allowsCommas: true) : null
             where reason is not null
             select new Finding(
                 About,

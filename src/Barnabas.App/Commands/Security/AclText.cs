@@ -33,7 +33,9 @@ internal static class AclText
         );
 
     /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>
-    public static string? FindIneffectiveReason(Acl acl)
+    /// <param name="acl">The ACL.</param>
+    /// <param name="allowsCommas">Whether to accept a resource name that looks like a list, as the name of a group may.</param>
+    public static string? FindIneffectiveReason(Acl acl, bool allowsCommas = false)
     {
         if (acl is { IsPrefix: true, Name: All })
         {
@@ -84,11 +86,11 @@ internal static class AclText
             { IsDenial: false } => null,
             _ when isDotPrefix => "the pattern is a prefix, not a regular expression; write * to match all names",
             _ when type != "User" => $"authenticated principals have the type User, not '{type}'",
-            _ => FindLiteralMistake(acl.Principal[(type.Length + 1)..]) ?? FindLiteralMistake(acl.Name),
+            _ => FindLiteralMistake(acl.Principal[(type.Length + 1)..]) ?? FindLiteralMistake(acl.Name, allowsCommas),
         };
     }
 
-    private static string? FindLiteralMistake(string name)
+    private static string? FindLiteralMistake(string name, bool allowsCommas = false)
     {
         // The subject of a certificate has commas, and may have a wildcard host name.
         var plain = $"={name}".Replace("=*.", "", StringComparison.Ordinal).Replace("\\,", "", StringComparison.Ordinal);
@@ -96,6 +98,7 @@ internal static class AclText
         {
             All => null,
             _ when plain.Contains('*', StringComparison.Ordinal) => "its '*' is not a wildcard",
+            _ when allowsCommas && name == name.Trim() => null,
             _ when name.Contains(',', StringComparison.Ordinal) && !name.Contains('=', StringComparison.Ordinal) => "it is not a list",
             _ when name != name.Trim() || plain.Contains(", ", StringComparison.Ordinal) => "its spaces count",
             _ => null,

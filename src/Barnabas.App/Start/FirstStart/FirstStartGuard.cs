@@ -17,8 +17,8 @@ internal static class FirstStartGuard
         var ignored = new IgnoredInput(inputs, config);
         string?[] findings =
         [
-            config.HasPeers ? null : NamedPeers.Find(inputs, config, ignored),
-            ignored.FindDirectory(),
+            config.HasPeers ? null : NamedPeers.Find(inputs, config, ignored, warn),
+            ignored.FindDirectory(warn),
             ignored.FindFile(),
             TemporaryDirectories.FindErased(inputs, directories),
         ];

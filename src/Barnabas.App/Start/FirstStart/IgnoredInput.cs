@@ -16,12 +16,28 @@ internal sealed class IgnoredInput(ConfigInputs inputs, BrokerConfig config)
         _settings.Find(setting => UnknownKey.Nearest(setting.Key) is { } nearest && keys.Contains(nearest));
 
     /// <summary>Describes a setting that names a data directory in vain, or returns null.</summary>
-    public string? FindDirectory() =>
-        config.GetOrigin("log.dirs") == SingleNodeProfile.Origin
-        && (FindMisspelled("log.dirs", "log.dir") ?? Find("data.dir") ?? Find("data.dirs") ?? Find("volume.dir")) is { } setting
-        && !Mount.IsWithin(config.LogDirs[0], Path.GetFullPath(setting.Value))
-            ? $"{setting.Origin}: '{setting.Key}' is not a key, so the data directory is {config.LogDirs[0]}; name it in log.dirs"
-            : null;
+    public string? FindDirectory(Action<string> warn)
+    {
+        var unused = _settings.Where(setting =>
+            config.GetOrigin("log.dirs") == SingleNodeProfile.Origin
+            && (setting.Key is "data.dir" or "data.dirs" or "volume.dir" || UnknownKey.Nearest(setting.Key) is "log.dirs" or "log.dir")
+            && !Mount.IsWithin(config.LogDirs[0], Path.GetFullPath(setting.Value))
+        );
+        foreach (var setting in unused.DistinctBy(each => each.Key))
+        {
+            var text = $"{setting.Origin}: '{setting.Key}' is not a key, so the data directory is {config.LogDirs[0]}; name it in log.dirs";
+
+            // KAFKA_LOGS_DIR may name the directory for a broker's log messages.
+            if (setting.Key != "logs.dir")
+            {
+                return text;
+            }
+
+            warn(text);
+        }
+
+        return null;
+    }
 
     /// <summary>Describes a configuration file that is mounted for Bitnami's image, or returns null.</summary>
     public string? FindFile()

@@ -7,33 +7,43 @@ namespace Barnabas.App.Start.FirstStart;
 /// <summary>Finds signs of other nodes in the input of a node that would be the only controller. Stateless.</summary>
 internal static class NamedPeers
 {
-    private const string OffsetsFactor = "offsets.topic.replication.factor";
+    private const string OffsetsFactor = "offsets.topic.replication.factor",
+        MinIsr = "min.insync.replicas";
 
     private static readonly string[] ReplicaKeys =
     [
         OffsetsFactor,
         "default.replication.factor",
-        "min.insync.replicas",
         "transaction.state.log.replication.factor",
     ];
 
-    /// <summary>Returns the evidence and the remedy, or null.</summary>
-    public static string? Find(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored)
+    /// <summary>Returns the evidence and the remedy, or null. Only warns about a setting that single brokers often have too.</summary>
+    public static string? Find(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored, Action<string> warn)
     {
-        // A single static voter has this node's ID, which is a statement and not a guess.
-        if (config.Items(QuorumServers.VotersKey).Length > 0)
+        if (QuorumServers.GetVoters(config) is [var voter, ..])
         {
-            return null;
+            return FindInVoter(config, voter.At);
         }
 
         var evidence = FindInUnknownKeys(ignored)
-            ?? (config.Items(QuorumServers.Key).Length > 0 ? FindInServers(config) : FindWithoutQuorum(inputs, config, ignored));
-        return evidence is null
-            ? null
-            : $"{evidence}, but this node knows no other controller, so it forms a separate cluster. For several nodes, give each "
-                + $"process.roles, a CONTROLLER listener and the same {QuorumServers.VotersKey} (ID@HOST:PORT,...) or {QuorumServers.Key}. "
-                + "For a single node, remove that setting";
+            ?? (config.Items(QuorumServers.Key).Length > 0 ? FindInServers(config) : FindWithoutQuorum(inputs, config, ignored, warn));
+        return evidence is null ? null : Describe(evidence);
     }
+
+    private static string Describe(string evidence) =>
+        $"{evidence}, but this node knows no other controller, so it forms a separate cluster. For several nodes, give each "
+        + $"process.roles, a CONTROLLER listener and the same {QuorumServers.VotersKey} (ID@HOST:PORT,...) or {QuorumServers.Key}. "
+        + "For a single node, remove that setting";
+
+    // The only voter has this node's ID. An explicit ID states that both are the same node, but the default does not.
+    private static string? FindInVoter(BrokerConfig config, HostAndPort voter) =>
+        HasExplicitId(config) || IsOwnName(config, voter.Host) || HostResolver.System.GetAddresses(voter.Host).Any(HostResolver.IsLocal)
+            ? null
+            : $"{config.GetOrigin(QuorumServers.VotersKey)}: the voter {voter} is not on this host, but node.id is not set, so this node "
+                + "forms a separate cluster. To join that voter, set process.roles=broker and another node.id. "
+                + $"If this node is that voter, set node.id={config.NodeId}";
+
+    private static bool HasExplicitId(BrokerConfig config) => config.GetOrigin("node.id") != SingleNodeProfile.Origin;
 
     private static string? FindInUnknownKeys(IgnoredInput ignored) =>
         (ignored.FindMisspelled(QuorumServers.Key, QuorumServers.VotersKey) ?? ignored.Find("initial.controllers")) is { } setting
@@ -63,7 +73,7 @@ internal static class NamedPeers
             : null;
     }
 
-    private static string? FindWithoutQuorum(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored)
+    private static string? FindWithoutQuorum(ConfigInputs inputs, BrokerConfig config, IgnoredInput ignored, Action<string> warn)
     {
         var isContainer = inputs.FindVariable(ContainerProfile.HostVariable) is not null;
 
@@ -78,6 +88,11 @@ internal static class NamedPeers
         }
 
         var replicated = Array.Find(ReplicaKeys, key => config.LongIfSet(key) > 1);
+        if (isContainer && replicated is null && config.LongIfSet(MinIsr) > 1)
+        {
+            warn(Describe($"{config.GetOrigin(MinIsr)}: {MinIsr} suggests several brokers"));
+        }
+
         if (ignored.Find("zookeeper.connect") is not { } zooKeeper)
         {
             // Outside of a container, this is how the first node of a growing cluster may start.
@@ -91,16 +106,25 @@ internal static class NamedPeers
             return $"{subject} with {key}={config.Text(key)} describes several brokers";
         }
 
-        // Testcontainers runs ZooKeeper beside its broker. With a separate ZooKeeper, only one ID may start, so that the brokers of one
-        // file cannot form two clusters.
+        // Testcontainers runs ZooKeeper beside its broker.
+        var servers = ConfigRules.Items(zooKeeper.Value.Split('/')[0]);
+        if (servers is [var server] && IsLocalhost(GetHost(server)))
+        {
+            return null;
+        }
+
+        // A numbered broker that keeps Kafka's three replicas of the offsets topic is the first of several.
         var isAlone =
             config.LongIfSet(OffsetsFactor) == 1
             || (isContainer && config.Listeners.All(listener => IsLocalhost(listener.Advertised.Host)));
-        return
-            ConfigRules.Items(zooKeeper.Value.Split('/')[0]) is [var server]
-            && (IsLocalhost(GetHost(server)) || (isAlone && config.NodeId == 1))
-            ? null
-            : $"{subject} names a service that other brokers may share";
+        var evidence = $"{subject} names a service that other brokers may share";
+        if (servers.Length > 1 || (HasExplicitId(config) && !isAlone))
+        {
+            return evidence;
+        }
+
+        warn(Describe(evidence));
+        return null;
     }
 
     private static string GetHost(string address) => HostAndPort.TryParse(address, out var parsed) ? parsed.Host : address;

@@ -9,8 +9,9 @@ internal sealed record Mount(string Source, string Target, bool IsWritable)
     private const string Table = "/proc/self/mountinfo";
     private const int AnonymousIdLength = 64;
 
-    /// <summary>Whether this is a volume of Docker or Podman that the operator has named.</summary>
-    public bool IsNamedVolume => Source.Split('/') is [.., "volumes", { Length: not AnonymousIdLength }, "_data"];
+    /// <summary>Whether this is a volume that a container runtime has created under a random name.</summary>
+    public bool IsAnonymousVolume =>
+        Source.Split('/') is [.., { Length: AnonymousIdLength }] or [.., { Length: AnonymousIdLength }, "_data"];
 
     /// <summary>Returns the mount that contains a full path, or null if the system does not report it.</summary>
     public static Mount? Find(string path) =>

@@ -1,4 +1,5 @@
 using Barnabas.App.Commands.Security;
+using Barnabas.App.Web;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Text;
 
@@ -48,6 +49,14 @@ public sealed class AclTextTests
         );
         Assert.Equal(expected is null, warning is null);
         Assert.Contains(expected ?? "", warning ?? "");
+    }
+
+    [Fact]
+    public void Denial_for_a_group_with_a_comma_is_valid_and_only_causes_a_warning()
+    {
+        var acl = new Acl(AclResource.Group, "billing, eu", "User:alice", AclOperation.Read) { IsDenial = true };
+        Assert.Equal(acl, new ConsoleCommands().CheckAcl(acl));
+        Assert.Contains("not a list", AclText.FindIneffectiveReason(acl));
     }
 
     [Fact]

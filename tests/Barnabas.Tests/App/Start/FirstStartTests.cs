@@ -17,11 +17,10 @@ public sealed class FirstStartTests : IDisposable
 
     [PeerTheory(Need.Linux)]
     [InlineData($"KAFKA_BROKER_ID=1 {ZooKeeper}", "other brokers may share")]
-    [InlineData($"KAFKA_BROKER_ID=0 {ZooKeeper} {OneReplica}", "other brokers may share")]
     [InlineData($"KAFKA_BROKER_ID=2 {ZooKeeper} {OneReplica}", "broker.id=2 describes several brokers")]
     [InlineData($"KAFKA_CFG_ZOOKEEPER_CONNECT=a:2181,b:2181/kafka {OneReplica}", "controller.quorum.voters (ID@")]
     [InlineData("KAFKA_ZOOKEEPER_CONNECT=localhost:2181 KAFKA_DEFAULT_REPLICATION_FACTOR=3", "factor=3 describes several brokers")]
-    [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data KAFKA_MIN_INSYNC_REPLICAS=2", "needs several brokers")]
+    [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data KAFKA_DEFAULT_REPLICATION_FACTOR=2", "needs several brokers")]
     [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data BROKER_ID=2 ZOOKEEPER_CONNECT=a:2181", "BROKER_ID=2 describes")]
     [InlineData("KAFKA_CONTROLLER_QUORUM_VOTER=1@a:9093,2@b:9093", "lists several controllers")]
     [InlineData("KAFKA_INITIAL_CONTROLLERS=1@a:9093:x,2@b:9093:y", "lists several controllers")]
@@ -35,6 +34,10 @@ public sealed class FirstStartTests : IDisposable
     [Trait("Category", "Slow")]
     public void Unresolvable_controller_is_not_taken_for_this_node() =>
         AssertRejected($"{Servers}=peer.invalid:9093", "cannot be resolved");
+
+    [PeerFact(Need.PrivateNetwork)]
+    public void Voter_on_another_host_is_not_taken_for_a_node_without_an_ID() =>
+        AssertRejected("KAFKA_CONTROLLER_QUORUM_VOTERS=1@192.0.2.1:9093", "node.id is not set");
 
     [PeerFact(Need.Linux, Need.Root, Need.PrivateNetwork)]
     [Trait("Category", "Slow")]
@@ -58,6 +61,19 @@ public sealed class FirstStartTests : IDisposable
     [InlineData($"KAFKA_BROKER_ID=1 {ZooKeeper} {OneReplica}")]
     [InlineData("KAFKA_BROKER_ID=0 KAFKA_ZOOKEEPER_CONNECT=localhost:2181")]
     public void Single_broker_for_ZooKeeper_starts(string variables) => Assert.Contains(Started, Run(variables));
+
+    [PeerTheory(Need.Linux)]
+    [Trait("Category", "Slow")]
+    [InlineData("KAFKA_CFG_ZOOKEEPER_CONNECT=zookeeper:2181", "separate cluster")]
+    [InlineData($"KAFKA_BROKER_ID=0 {ZooKeeper} {OneReplica}", "separate cluster")]
+    [InlineData("BARNABAS_CONTAINER_HOST=localhost KAFKA_LOG_DIRS=data KAFKA_MIN_INSYNC_REPLICAS=2", "separate cluster")]
+    [InlineData("KAFKA_LOGS_DIR=logs KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093", "name it in log.dirs")]
+    public void Input_that_may_describe_a_single_broker_starts_with_a_warning(string variables, string warning)
+    {
+        var log = Run(variables);
+        Assert.Contains(Started, log);
+        Assert.Contains(warning, log);
+    }
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]

@@ -20,6 +20,12 @@ public sealed class ContainerVolumesTests : IDisposable
     }
 
     [Fact]
+    public void Empty_bind_mount_is_not_replaced() => Assert.Null(SelectSource("/srv/kafka1"));
+
+    [Fact]
+    public void Anonymous_volume_of_containerd_is_replaced() => Assert.NotNull(SelectSource($"/volumes/{new string('a', 64)}"));
+
+    [Fact]
     public void Warning_does_not_advise_to_overwrite_data()
     {
         Format("own");
@@ -31,11 +37,13 @@ public sealed class ContainerVolumesTests : IDisposable
     private void Format(string name) =>
         File.WriteAllText(Path.Join(Directory.CreateDirectory(_folder.At(name)).FullName, "meta.properties"), "");
 
-    private string? Select(string volume) =>
+    private string? Select(string volume) => SelectSource($"/var/lib/docker/volumes/{volume}/_data");
+
+    private string? SelectSource(string source) =>
         ContainerVolumes.Select(
             _folder.At("own"),
             [(_folder.At("other"), _folder.At("other"))],
-            path => new Mount($"/var/lib/docker/volumes/{volume}/_data", path, IsWritable: true),
+            path => new Mount(source, path, IsWritable: true),
             _warnings
         );
 }
