@@ -70,7 +70,7 @@ public sealed class PartitionLog
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         _view = CreateView();
-        HasLostEnd = loaded.HasLostEnd;
+        HasLostEnd = loaded.LostEnd is not null;
         Origin = loaded.Origin;
         FindMissing();
     }
@@ -146,7 +146,9 @@ public sealed class PartitionLog
     /// </summary>
     public MissingRange? Missing { get; private set; }
 
-    /// <summary>Whether the log was opened without flushed segments that it had at its end.</summary>
+    /// <summary>
+    /// Whether the log was opened without flushed segments that it had at its end. The evidence lasts until <see cref="MarkSegments"/>.
+    /// </summary>
     public bool HasLostEnd { get; }
 
     /// <inheritdoc cref="LogOrigin"/>
@@ -448,13 +450,16 @@ public sealed class PartitionLog
     public void AcceptMissing()
     {
         var missing = Missing!;
+        var index = Array.FindIndex(_writer.Segments, segment => segment.MissingBefore == missing);
         SealMarker.Delete(_disk, missing.Markers);
-        foreach (var segment in _writer.Segments)
+        if (index > 0)
         {
-            segment.MissingBefore = segment.MissingBefore == missing ? null : segment.MissingBefore;
-            segment.SealMarker = missing.Markers.Contains(segment.SealMarker!) ? null : segment.SealMarker;
+            // The segment's next marker records that the gap is legitimate.
+            SealMarker.Remove([_writer.Segments[index - 1]]);
+            _backlog.OnMarkerRemoved();
         }
 
+        _writer.Segments[index].MissingBefore = null;
         if (missing.FirstOffset <= _logStart && !_isTiered)
         {
             AdvanceLogStart(Math.Min(missing.NextOffset, _highWatermark));
@@ -633,6 +638,7 @@ public sealed class PartitionLog
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
+            Truncation.DeleteEpochs(_disk, DirectoryPath);
             var newSegment = Truncation.Restart(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs);
             _logStart = newStart;
             _highWatermark = newStart;
@@ -788,7 +794,7 @@ public sealed class PartitionLog
         SetEpochs(_epochs.StartingAt(offset));
     }
 
-    private void MoveLogStartToFirstSegment() => MoveLogStart(Math.Max(_logStart, _writer.Segments[0].BaseOffset));
+    private void MoveLogStartToFirstSegment() => MoveLogStart(Math.Max(_logStart, _writer.Segments[0].FirstExpectedOffset));
 
     // The offsets before the first segment are a gap when tiering begins, and are given up when it ends.
     private void ApplyTiering()
@@ -814,6 +820,7 @@ public sealed class PartitionLog
         Compaction.OnTruncated(logEnd);
         _backlog.OnTruncated(segments, logEnd);
         _writer.Replace(segments);
+        FindMissing();
         _logEnd = _writtenEnd = logEnd;
         _logStart = Math.Min(_logStart, logEnd);
         _highWatermark = Math.Min(_highWatermark, logEnd);

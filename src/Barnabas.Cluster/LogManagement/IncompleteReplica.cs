@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 using Barnabas.Log.Recovery;
 
 namespace Barnabas.Cluster.LogManagement;
@@ -18,6 +19,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
     private readonly MissingRange? _missing = replica.Log.Missing;
     private int? _resignedEpoch;
     private bool _hasReportedSpace;
+    private bool _hasReportedConflict;
 
     private int NodeId => dependencies.NodeId;
 
@@ -26,8 +28,9 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
     /// <summary>Starts the checks.</summary>
     public void Start()
     {
+        var cause = _missing!.IsInferred ? "possibly because" : "because";
         dependencies.Report(
-            $"{replica.Partition} lacks {_missing}, because a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
+            $"{replica.Partition} lacks {_missing}, {cause} a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
                 + "This replica does not serve those offsets, and copies the log again from a replica that has them; start all replicas. "
                 + "To delete old records, use 'barnabas topic trim'"
         );
@@ -47,8 +50,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
         if (replica.Log.Missing != _missing)
         {
             dependencies.Report(
-                $"{replica.Partition} continues without {_missing}, because no replica can serve them. "
-                    + "If they are needed, look for them in the partition's stray directories on the other brokers"
+                $"{replica.Partition} continues without {_missing}: they were deleted or uploaded, or its peers lack them too"
             );
             replica.Shard.Loop.Post(new ActionTask(Reopen));
             return;
@@ -101,7 +103,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private void CopyAgain()
     {
-        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + _missing!.SizeBytes);
+        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + EstimateSize(_missing!));
         if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
             replicas.Recreate(replica);
@@ -112,9 +114,19 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
             _hasReportedSpace = true;
             dependencies.Report(
                 $"{replica.Partition} stays outside the ISR, because {Directory.Files.Path} has no space for a new copy. "
-                    + $"Free some space, or delete the records before offset {_missing.NextOffset} with 'barnabas topic trim'"
+                    + $"Free some space, or delete the records before offset {_missing!.NextOffset} with 'barnabas topic trim'"
             );
         }
+    }
+
+    // The offsets of a compacted range say nothing about its size.
+    private long EstimateSize(MissingRange missing)
+    {
+        var view = replica.View;
+        var bytesPerOffset = view.SizeBytes / Math.Max(1, view.LogEndOffset - view.FirstSegmentOffset);
+        return missing.IsInferred && !replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
+            ? bytesPerOffset * (missing.NextOffset - missing.FirstOffset)
+            : missing.SizeBytes;
     }
 
     // Replicas often lose segments together, and each would otherwise count on the same free space.
@@ -142,7 +154,19 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
         replica.PublishStaged();
         if (replica.CheckLeader(partition.LeaderEpoch) == ErrorCode.None && replica.Log.Missing == _missing)
         {
-            replica.AcceptSharedGap([.. partition.Replicas.Remove(NodeId)]);
+            replica.AcceptSharedGap([.. partition.Replicas.Remove(NodeId)], () => replicas.Post(ReportConflict));
+        }
+    }
+
+    private void ReportConflict()
+    {
+        if (!_hasReportedConflict)
+        {
+            _hasReportedConflict = true;
+            dependencies.Report(
+                $"{replica.Partition} lacks {_missing}, and no replica is complete. All replicas keep their logs, and the followers stay "
+                    + "outside the ISR. Restore the missing segments of one replica, or delete the gaps with 'barnabas topic trim'"
+            );
         }
     }
 

@@ -451,7 +451,8 @@ public sealed class Replica
     }
 
     /// <inheritdoc cref="MissingRecords.AcceptIfShared"/>
-    internal void AcceptSharedGap(int[] followerIds) => TryRun(() => MissingRecords.AcceptIfShared(this, followerIds));
+    internal void AcceptSharedGap(int[] followerIds, Action onConflict) =>
+        TryRun(() => MissingRecords.AcceptIfShared(this, followerIds, onConflict));
 
     /// <summary>Prepares for shutdown: acks=1 now waits for the ISR, from which the next leader is elected. Call on the shard.</summary>
     /// <param name="replicated">Runs when the ISR has all acknowledged records, or this replica has failed or lost leadership.</param>

@@ -121,7 +121,7 @@ public static class PartitionReader
         found = null;
         if (replica.Log.Missing is not null)
         {
-            // A consumer that seeks to the result could skip the missing records.
+            // A consumer that seeks to the result could skip the missing records. Incomplete followers also rely on this error.
             view = replica.View;
             return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError);
         }

@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Log;
 using Barnabas.Log.Recovery;
@@ -15,21 +16,23 @@ namespace Barnabas.Cluster.Replication;
 internal static class MissingRecords
 {
     /// <summary>
-    /// Returns the position of an incomplete follower. Its start offset is that of the first record that it has. Thread-safe.
+    /// Returns the position of an incomplete follower. Its start offset is the end of the missing range. Thread-safe.
     /// </summary>
     public static FollowerPosition GetPosition(int leaderEpoch, LogView view, MissingRange missing) =>
-        missing.FirstOffset <= view.LogStartOffset
-            ? new(leaderEpoch, view.LogStartOffset, LastEpoch: -1, missing.NextOffset)
-            : new(leaderEpoch, missing.FirstOffset, LastEpoch: -1, view.LogStartOffset);
+        new(leaderEpoch, Math.Max(missing.FirstOffset, view.LogStartOffset), LastEpoch: -1, missing.NextOffset);
 
     /// <summary>Applies the batches that the leader has returned for that position.</summary>
     public static void OnBatches(Replica follower, BytePiece batches)
     {
-        if (batches.Length > 0)
+        if (follower.View.LogStartOffset >= follower.Log.Missing!.NextOffset)
+        {
+            Decide(follower, isShared: true);
+        }
+        else if (batches.Length > 0)
         {
             // The leader's cleaner may have removed a tombstone from the range, whose older records this log still has.
             var isCompacted = follower.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) || follower.View.FirstDirtyOffset > 0;
-            var isGap = RecordBatchHeader.TryRead(batches.Span, out var first) && first.BaseOffset >= follower.Log.Missing!.NextOffset;
+            var isGap = RecordBatchHeader.TryRead(batches.Span, out var first) && first.BaseOffset >= follower.Log.Missing.NextOffset;
             Decide(follower, isShared: isGap && !isCompacted);
         }
     }
@@ -44,48 +47,48 @@ internal static class MissingRecords
     }
 
     /// <summary>
-    /// Gives up a leader's first missing range if it was deleted since, or if every follower has requested it and therefore lacks it too.
+    /// Gives up a leader's first missing range if it was deleted or uploaded, or if every follower lacks all of it. Calls
+    /// <paramref name="onConflict"/> if only an operator can resolve the range, because no replica is complete and their gaps differ.
     /// </summary>
-    public static void AcceptIfShared(Replica leader, int[] followerIds)
+    public static void AcceptIfShared(Replica leader, int[] followerIds, Action onConflict)
     {
-        var (view, nextOffset) = (leader.View, leader.Log.Missing!.NextOffset);
-        var positions = followerIds
-            .Select(id => (Start: leader.Followers.GetStartOffset(id), End: leader.Followers.GetEndOffset(id)))
-            .ToList();
-
-        // Compaction can leave a gap at the end of the previous segment, where a follower then waits.
-        var previous = view.ListSealedSegments().LastOrDefault(segment => segment.BaseOffset < nextOffset && segment.SizeBytes > 0);
-        var firstOffset = Math.Max(view.LogStartOffset, previous.BaseOffset);
-        if (firstOffset < nextOffset && positions.Exists(position => position.End < firstOffset || position.End >= nextOffset))
-        {
-            return;
-        }
-
-        // A follower that has lost fewer of the oldest segments is complete once the log starts at its first record.
-        var keptOffset = positions.Where(each => each.Start > each.End).Select(each => each.Start).Append(nextOffset).Min();
-        if (
-            keptOffset < nextOffset
-            && firstOffset < keptOffset
-            && leader.Log.Missing.FirstOffset <= view.LogStartOffset
-            && !view.HasRemotePrefix
-        )
-        {
-            leader.Log.AdvanceLogStart(keptOffset);
-        }
-        else
+        var (view, missing) = (leader.View, leader.Log.Missing!);
+        var (first, next) = (Math.Max(missing.FirstOffset, view.LogStartOffset), missing.NextOffset);
+        var gaps = Array.ConvertAll(followerIds, id => GetGap(leader, id));
+        var sharedEnd = gaps.Select(gap => gap.First >= 0 && gap.First <= first ? gap.Next : first).Append(next).Min();
+        var isUploaded =
+            view.HasRemotePrefix && next == view.FirstSegmentOffset && PartitionReader.FindRemote(leader)?.FindUploadedEnd(view) >= next;
+        if (first >= next || sharedEnd == next || isUploaded)
         {
             leader.Log.AcceptMissing();
+        }
+        else if (sharedEnd > first && first == view.LogStartOffset && !view.HasRemotePrefix)
+        {
+            // The follower that has lost the fewest old segments is complete once the log starts at its first record.
+            leader.Log.AdvanceLogStart(sharedEnd);
+        }
+        else if (Array.TrueForAll(gaps, gap => gap.First >= view.LogStartOffset && (gap.First < next || gap.Next < long.MaxValue)))
+        {
+            onConflict();
         }
 
         leader.Touch();
     }
 
+    // Returns the first offsets that a follower lacks. They begin at -1 until it has fetched.
+    private static (long First, long Next) GetGap(Replica leader, int followerId)
+    {
+        var (start, end) = (leader.Followers.GetStartOffset(followerId), leader.Followers.GetEndOffset(followerId));
+        return (end, start > end ? start : long.MaxValue);
+    }
+
     private static void Decide(Replica follower, bool isShared)
     {
-        follower.Following.NeedsNewCopy = !isShared;
+        follower.Following.LeaderHasMissing = !isShared;
         if (isShared)
         {
             follower.Log.AcceptMissing();
+            follower.Touch();
         }
     }
 }

@@ -19,7 +19,7 @@ public sealed class SwapJob
     private readonly CleanedGroup _group;
     private readonly Segment[] _markers;
     private int _state;
-    private bool _isSealMarked;
+    private long? _markedNextOffset;
 
     /// <summary>Retains the segments whose transaction markers must be synced before the swap.</summary>
     internal SwapJob(IDisk disk, CleanedGroup group, Segment[] markers)
@@ -99,7 +99,7 @@ public sealed class SwapJob
     private void RenameFiles()
     {
         DeleteLeftovers();
-        _isSealMarked |= Array.Exists(_group.Old, segment => segment.SealMarker is not null);
+        _markedNextOffset ??= _group.Old.Max(segment => segment.SealMarker?.NextOffset);
         SealMarker.Remove(_group.Old);
 
         // The markers that compaction relied on must be durable before any record is deleted because of them.
@@ -137,9 +137,9 @@ public sealed class SwapJob
 
         FaultPoint.Here("compact.before-names-are-durable");
         _disk.SyncDirectory(Directory);
-        if (_isSealMarked)
+        if (_markedNextOffset is { } nextOffset)
         {
-            SealMarker.Create(_group.New);
+            SealMarker.Create(_group.New, nextOffset);
         }
     }
 

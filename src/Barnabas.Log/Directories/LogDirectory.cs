@@ -270,8 +270,8 @@ public sealed class LogDirectory : IDisposable
     /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery
     /// point. For <paramref name="canRefetch"/>, see <see cref="LogOpenRequest.TruncatesAtHole"/>.
     /// </summary>
-    public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false) =>
-        OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch);
+    public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false, bool isReplicated = false) =>
+        OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch, isReplicated);
 
     /// <summary>Returns the topic ID in a partition's directory, or null if there is none.</summary>
     public Uuid? ReadTopicId(TopicPartition partition) => PartitionMetadataFile.Read(_disk, GetPath(partition.ToString()), out _);
@@ -472,7 +472,15 @@ public sealed class LogDirectory : IDisposable
         where PartitionMetadataFile.Read(_disk, stray.Path, out _) == topicId
         select stray.Path;
 
-    private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>
+    private OpenedLog OpenLog(
+        TopicPartition partition,
+        string path,
+        LogConfig config,
+        long nowMs,
+        bool isClean,
+        bool canRefetch = false,
+        bool isReplicated = false
+    ) =>
         PartitionLog.Open(
             new LogOpenRequest
             {
@@ -484,6 +492,7 @@ public sealed class LogDirectory : IDisposable
                 IsClean = isClean,
                 RemovesHoles = partition.Topic != MetadataTopic,
                 TruncatesAtHole = canRefetch,
+                IsReplicated = isReplicated,
                 RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
                 LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
                 HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,

@@ -16,6 +16,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     private bool _wasTruncated;
     private bool _hasUnmarked;
     private SegmentWriter? _markedLog;
+    private List<SealMarker>? _lostEnd;
 
     /// <summary>
     /// Whether a roll or truncation needs to be made durable. A new partition directory or leader epoch alone does not trigger a flush,
@@ -33,6 +34,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath, new LogCloser(loaded)) { _directoryChanged = true };
         backlog._sealed.AddRange(loaded.Unflushed);
         backlog._epochsChanged = !ReferenceEquals(loaded.Epochs, loaded.StoredEpochs);
+        backlog._lostEnd = loaded.LostEnd;
         return backlog;
     }
 
@@ -42,9 +44,11 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         if (_markedLog is null)
         {
             _markedLog = writer;
-            _hasUnmarked = FindUnmarked(long.MaxValue).Length > 0;
+            _hasUnmarked = _lostEnd is not null || FindUnmarked(long.MaxValue).Length > 0;
         }
     }
+
+    internal void OnMarkerRemoved() => _hasUnmarked = true;
 
     internal void AddSealed(Segment segment) => _sealed.Add(segment);
 
@@ -119,6 +123,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         {
             Sealed = [.. _sealed],
             Unmarked = _hasUnmarked || _sealed.Count > 0 ? FindUnmarked(endOffset) : [],
+            StaleMarkers = _markedLog is null ? null : _lostEnd,
             Active = active,
             DeletesActiveIndexes = active?.IndexedBytes >= 0,
             Snapshots = [.. _snapshots],
@@ -135,11 +140,17 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         _directoryChanged = false;
         _wasTruncated = false;
         _hasUnmarked = false;
+        _lostEnd = _markedLog is null ? _lostEnd : null;
         return job.RetainSegments();
     }
 
-    private Segment[] FindUnmarked(long endOffset) =>
-        _markedLog is null
-            ? []
-            : Array.FindAll(_markedLog.Segments[..^1], segment => segment.SealMarker is null && segment.BaseOffset < endOffset);
+    private (Segment, long)[] FindUnmarked(long endOffset) =>
+        _markedLog?.Segments is { Length: > 1 } segments
+            ?
+            [
+                .. from pair in segments.Zip(segments.Skip(1))
+                where pair.First.SealMarker is null && pair.First.BaseOffset < endOffset
+                select (pair.First, pair.Second.BaseOffset),
+            ]
+            : [];
 }

@@ -32,7 +32,10 @@ public sealed class FlushJob
     internal Segment[] Sealed { get; init; } = [];
 
     /// <summary>The segments that get a <see cref="SealMarker"/>, because this job or an earlier one flushes them.</summary>
-    internal Segment[] Unmarked { get; init; } = [];
+    internal (Segment Segment, long NextOffset)[] Unmarked { get; init; } = [];
+
+    /// <summary>The markers of a lost end, whose offsets the log is about to use again.</summary>
+    internal List<SealMarker>? StaleMarkers { get; init; }
 
     /// <summary>The active segment, if it must also be synced.</summary>
     internal Segment? Active { get; init; }
@@ -159,7 +162,12 @@ public sealed class FlushJob
             _disk.SyncDirectory(_directory);
         }
 
-        Array.ForEach(Unmarked, SealMarker.Create);
+        if (StaleMarkers is not null)
+        {
+            SealMarker.Delete(_disk, StaleMarkers);
+        }
+
+        Array.ForEach(Unmarked, each => SealMarker.Create(each.Segment, each.NextOffset));
         FaultPoint.Here("flush.done");
     }
 }

@@ -42,8 +42,8 @@ internal sealed class LoadedLog
     /// <summary>Whether that snapshot was validated and is at the log end offset.</summary>
     internal bool IsSnapshotComplete { get; init; }
 
-    /// <inheritdoc cref="PartitionLog.HasLostEnd"/>
-    internal bool HasLostEnd { get; init; }
+    /// <summary>The markers that prove <see cref="PartitionLog.HasLostEnd"/>, or null.</summary>
+    internal List<SealMarker>? LostEnd { get; init; }
 
     /// <inheritdoc cref="LogOrigin"/>
     internal LogOrigin Origin { get; init; } = LogOrigin.Created;

@@ -35,7 +35,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     private long? _holeOffset;
     private bool _isEpochFileTrusted = true;
     private bool _isEpochFileInvalid;
-    private bool _hasLostEnd;
+    private List<SealMarker>? _lostEnd;
 
     internal OpenedLog Load()
     {
@@ -54,7 +54,7 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private OpenedLog LoadAll()
     {
-        var listing = PartitionDirectoryRepair.Run(_disk, _directory, out _corruptSwaps);
+        var listing = PartitionDirectoryRepair.Run(_disk, _directory, out _corruptSwaps, out var unrepaired);
         var baseOffsets = ListBaseOffsets(listing);
         var snapshots = ProducerReplay.FindSnapshots(listing);
         _inventory = new SegmentInventory(_directory, listing);
@@ -68,10 +68,17 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
-        _hasLostEnd = _inventory.Attach(_disk, _segments, request.LogStartOffset);
+        InferLosses(unrepaired);
+        _lostEnd = _inventory.Attach(_disk, _segments, request.LogStartOffset);
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset(snapshots) : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
+            if (request is { IsReplicated: true, Config.Tiering: null })
+            {
+                Truncation.DeleteEpochs(_disk, _directory);
+                _storedEpochs = LeaderEpochs.Empty;
+            }
+
             var newSegment =
                 _segments.Count == 0 && snapshots.Count == 0
                     ? Truncation.CreateSegment(_disk, _directory, logStart, request.NowMs)
@@ -96,11 +103,37 @@ internal sealed class LogLoader(LogOpenRequest request)
         return Finish(logStart, snapshots, hadSegments: baseOffsets.Count > 0);
     }
 
+    // Kafka and earlier releases keep no markers, and an operator may delete them together with the segments.
+    private void InferLosses(IReadOnlyList<DiskEntry> unrepaired)
+    {
+        if (!request.IsReplicated || _segments is not [var first, ..])
+        {
+            return;
+        }
+
+        var start = Math.Max(request.LogStartOffset, _storedEpochs.Entries is [var oldest, ..] ? oldest.StartOffset : first.BaseOffset);
+        if (request.Config.RemoteCleanup == RemoteCleanup.None && !unrepaired.Any(IsInterruptedDeletion))
+        {
+            _inventory.InferLostStart(first, start);
+        }
+
+        if (!request.Config.Cleanup.HasFlag(CleanupPolicy.Compact))
+        {
+            _inventory.InferGaps(_segments, Math.Max(start, request.FirstDirtyOffset));
+        }
+
+        // Another program may have renamed a segment before storing the shorter epoch history.
+        bool IsInterruptedDeletion(DiskEntry entry) =>
+            SegmentNames.TryParse(entry.Name, SegmentNames.Data + SegmentNames.Deleted, out var offset)
+            && offset >= start
+            && offset < first.BaseOffset;
+    }
+
     // The epoch history begins at the log start offset, and is flushed before any segment is deleted. It therefore shows how far a tiered
     // log extends below its segments, which the checkpoint of the log directory cannot: that is written only periodically.
     private long FindEarliestOffset(List<long> snapshots)
     {
-        var first = _segments[0].MissingBefore?.FirstOffset ?? _segments[0].BaseOffset;
+        var first = _segments[0].FirstExpectedOffset;
         if (request.Config.Tiering is null || first <= request.LogStartOffset)
         {
             return first;
@@ -167,7 +200,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
-                HasLostEnd = _hasLostEnd,
+                LostEnd = _lostEnd,
                 Origin =
                     _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
                     : hadSegments ? LogOrigin.Kept
@@ -308,6 +341,10 @@ internal sealed class LogLoader(LogOpenRequest request)
         {
             // The part of a batch that remains is unreadable, and would stop readers even if every replica turns out to lack that batch.
             lease.Data.Truncate(scan.ValidBytes);
+        }
+
+        if (isShortened || (segment.CorruptRanges is null && (request.IsClean || NextBase(baseOffsets, index) <= _recoveryPoint)))
+        {
             _inventory.SetValidEnd(segment.BaseOffset, _logEnd);
         }
 
@@ -445,7 +482,13 @@ internal sealed class LogLoader(LogOpenRequest request)
     )
     {
         var segment = new Segment(_disk, _directory, range.Base, lease, fileBytes, transactions) { ModifiedMs = modifiedMs };
-        return SealedSegment.IsConsistent(segment, range.NextBase, request.Config) ? segment : null;
+        if (!SealedSegment.IsConsistent(segment, range.NextBase, request.Config, out var endOffset))
+        {
+            return null;
+        }
+
+        _inventory.SetValidEnd(range.Base, endOffset);
+        return segment;
     }
 
     /// <summary>

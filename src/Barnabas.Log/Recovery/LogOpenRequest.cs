@@ -34,6 +34,9 @@ public sealed record LogOpenRequest
     /// </summary>
     public bool TruncatesAtHole { get; init; }
 
+    /// <summary>Whether the partition has other replicas, which can show whether an unexplained offset gap is a loss.</summary>
+    public bool IsReplicated { get; init; }
+
     /// <summary>The checkpointed log start offset, or 0. A new log starts at this offset.</summary>
     public long LogStartOffset { get; init; }
 

@@ -10,6 +10,9 @@ public sealed record MissingRange(long FirstOffset, long NextOffset)
     /// <summary>The original size of the affected segments.</summary>
     public long SizeBytes => Markers.Sum(marker => (long)marker.SizeBytes);
 
+    /// <summary>Whether some of the range is only an unexplained gap, which may be legitimate, and has no known size.</summary>
+    public bool IsInferred => Markers.Exists(marker => marker.IsInferred);
+
     /// <summary>The markers that prove the loss at each startup.</summary>
     internal List<SealMarker> Markers { get; init; } = [];
 

@@ -15,7 +15,13 @@ internal static class PartitionDirectoryRepair
     /// <param name="disk">The disk.</param>
     /// <param name="directory">The partition directory.</param>
     /// <param name="corruptSwaps">Receives the names of the <c>.swap</c> files that were discarded as corrupt.</param>
-    internal static IReadOnlyList<DiskEntry> Run(IDisk disk, string directory, out List<string> corruptSwaps)
+    /// <param name="before">Receives the entries before the repair.</param>
+    internal static IReadOnlyList<DiskEntry> Run(
+        IDisk disk,
+        string directory,
+        out List<string> corruptSwaps,
+        out IReadOnlyList<DiskEntry> before
+    )
     {
         if (!disk.DirectoryExists(directory))
         {
@@ -23,7 +29,7 @@ internal static class PartitionDirectoryRepair
         }
 
         corruptSwaps = [];
-        var listing = disk.List(directory);
+        var listing = before = disk.List(directory);
         if (
             listing.Any(entry =>
                 Path.GetExtension(entry.Name.AsSpan()) is SegmentNames.Cleaned or SegmentNames.Swap or SegmentNames.Deleted or Temporary

@@ -4,7 +4,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Compares the segments of a partition directory with their <see cref="SealMarker"/> files. Owned by the thread that loads the log.
+/// Finds the records that a partition directory has lost, from its <see cref="SealMarker"/> files and from the gaps that nothing explains.
+/// Owned by the thread that loads the log.
 /// </summary>
 internal sealed class SegmentInventory
 {
@@ -14,7 +15,7 @@ internal sealed class SegmentInventory
 
     internal SegmentInventory(string directory, IReadOnlyList<DiskEntry> listing)
     {
-        _markers = [.. listing.Select(entry => SealMarker.Parse(directory, entry)).OfType<SealMarker>().OrderBy(each => each.BaseOffset)];
+        _markers = [.. listing.Select(entry => SealMarker.Parse(directory, entry)).OfType<SealMarker>()];
         var sizes = _markers.Count == 0 ? [] : listing.ToDictionary(entry => entry.Name, entry => entry.Length);
         _damaged = _markers.FindAll(marker =>
             sizes.GetValueOrDefault(SegmentNames.GetName(marker.BaseOffset, SegmentNames.Data)) < marker.SizeBytes
@@ -28,29 +29,46 @@ internal sealed class SegmentInventory
     internal long FindFlushedEnd(List<long> baseOffsets) =>
         _damaged.Select(marker => baseOffsets.Find(offset => offset > marker.BaseOffset)).DefaultIfEmpty().Max();
 
-    /// <summary>Records the offset after the last complete batch of a shortened segment.</summary>
+    /// <summary>Records the offset after the last complete batch of a flushed, sealed segment.</summary>
     internal void SetValidEnd(long baseOffset, long endOffset) => _validEnds[baseOffset] = endOffset;
 
-    /// <summary>Deletes the markers of the segments that recovery is about to truncate or delete.</summary>
+    /// <summary>Deletes the markers of the intact segments that recovery is about to truncate or delete.</summary>
     internal void DeleteMarkersFrom(IDisk disk, long baseOffset) =>
-        SealMarker.Delete(disk, _markers.FindAll(marker => marker.BaseOffset >= baseOffset));
+        SealMarker.Delete(disk, _markers.FindAll(marker => marker.BaseOffset >= baseOffset && !_damaged.Contains(marker)));
+
+    /// <summary>Marks the gap between the offset at which the log is known to start and its first segment.</summary>
+    internal void InferLostStart(Segment first, long startOffset) => Infer(previousOffset: 0, startOffset, first);
+
+    /// <summary>Marks the gaps between flushed segments that end above an offset, unless the markers record them.</summary>
+    internal void InferGaps(List<Segment> segments, long startOffset)
+    {
+        foreach (var (segment, next) in segments.Zip(segments.Skip(1)))
+        {
+            if (_validEnds.TryGetValue(segment.BaseOffset, out var end) && Math.Max(end, startOffset) < next.BaseOffset)
+            {
+                var marker = _markers.Find(each => each.BaseOffset == segment.BaseOffset && !each.IsInferred);
+                Infer(segment.BaseOffset, Math.Max(end, marker?.NextOffset ?? 0), next);
+            }
+        }
+    }
 
     /// <summary>
-    /// Attaches the markers and the missing ranges to the recovered segments, and deletes all other markers. Returns whether the log has
-    /// lost flushed records at its end.
+    /// Attaches the markers and the missing ranges to the recovered segments. Returns the markers of the flushed records that the log has
+    /// lost at its end, or null, and deletes all others.
     /// </summary>
-    internal bool Attach(IDisk disk, List<Segment> segments, long logStartOffset)
+    internal List<SealMarker>? Attach(IDisk disk, List<Segment> segments, long logStartOffset)
     {
+        var lostEnd = _damaged.FindAll(marker => segments.Count == 0 || marker.BaseOffset >= segments[^1].BaseOffset);
         var unused = new List<SealMarker>();
         var next = 0;
-        foreach (var marker in _markers)
+        foreach (var marker in _markers.Except(lostEnd).OrderBy(each => each.BaseOffset))
         {
             while (next < segments.Count && segments[next].BaseOffset <= marker.BaseOffset)
             {
                 next++;
             }
 
-            if (next == segments.Count || segments[next].BaseOffset <= logStartOffset)
+            if (next == segments.Count || segments[next].BaseOffset <= logStartOffset || (marker.IsInferred && !_damaged.Contains(marker)))
             {
                 unused.Add(marker);
                 continue;
@@ -69,6 +87,17 @@ internal sealed class SegmentInventory
         }
 
         SealMarker.Delete(disk, unused);
-        return _damaged is [.., var last] && (segments.Count == 0 || last.BaseOffset >= segments[^1].BaseOffset);
+        return lostEnd.Count > 0 ? lostEnd : null;
+    }
+
+    // A new marker keeps the suspicion until the other replicas have settled it, even if the topic's configuration changes.
+    private void Infer(long previousOffset, long firstOffset, Segment next)
+    {
+        if (firstOffset < next.BaseOffset && !_damaged.Exists(each => each.BaseOffset >= previousOffset && each.BaseOffset <= firstOffset))
+        {
+            var marker = SealMarker.CreateInferred(firstOffset, next);
+            _markers.Add(marker);
+            _damaged.Add(marker);
+        }
     }
 }

@@ -4,37 +4,31 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Log.Segments;
 
 /// <summary>
-/// An empty file whose name states that a flushed segment exists, and its size. Offset gaps can be legitimate, so nothing else proves that
-/// another program has deleted or shortened a segment. The name does not start with the base offset, so that it survives the removal of
+/// An empty file whose name describes a flushed segment. It proves that another program has deleted or shortened the segment, and that an
+/// offset gap after the intact segment is legitimate. The name does not start with the base offset, so that it survives the removal of
 /// the segment's files. It ends with <c>.deleted</c> for the same reason as that of a <see cref="RollMarker"/>. Immutable.
 /// </summary>
-/// <param name="Path">The path, such as <c>dir/sealed.2a.1048576.deleted</c>, where the base offset is hexadecimal.</param>
+/// <param name="Path">The path, such as <c>dir/sealed.2a.5f.1048576.deleted</c>, where the offsets are hexadecimal.</param>
 /// <param name="BaseOffset">The segment's base offset.</param>
+/// <param name="NextOffset">The base offset of the next segment.</param>
 /// <param name="SizeBytes">The segment's size.</param>
-internal sealed record SealMarker(string Path, long BaseOffset, int SizeBytes)
+internal sealed record SealMarker(string Path, long BaseOffset, long NextOffset, int SizeBytes)
 {
     /// <summary>The start of every marker's name.</summary>
     internal const string Prefix = "sealed.";
 
-    /// <summary>Marks a sealed segment whose data and name are durable, unless it has a marker.</summary>
-    internal static void Create(Segment segment)
-    {
-        if (segment.SealMarker is not null || segment.SizeBytes == 0)
-        {
-            return;
-        }
+    // No batch is this small.
+    private const int UnknownSize = 1;
 
-        var name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{segment.BaseOffset:x}.{segment.SizeBytes}{SegmentNames.Deleted}");
-        segment.SealMarker = new SealMarker(System.IO.Path.Join(segment.Directory, name), segment.BaseOffset, segment.SizeBytes);
-        try
-        {
-            segment.Disk.Open(segment.SealMarker.Path, FileOpen.CreateOrTruncate).Dispose();
-        }
-        catch (ResourceExhaustedException)
-        {
-            // A marker must not delay the deletions that free the disk. The next startup creates it.
-        }
-    }
+    /// <summary>Whether the marker stands for an unexplained gap, instead of a segment that is known to have existed.</summary>
+    internal bool IsInferred => SizeBytes == UnknownSize;
+
+    /// <summary>Marks a sealed segment whose data and name are durable, unless it has a marker.</summary>
+    internal static void Create(Segment segment, long nextOffset) =>
+        segment.SealMarker ??= Write(segment, segment.BaseOffset, nextOffset, segment.SizeBytes);
+
+    /// <summary>Marks the unexplained gap before a segment.</summary>
+    internal static SealMarker CreateInferred(long firstOffset, Segment next) => Write(next, firstOffset, next.BaseOffset, UnknownSize);
 
     /// <summary>Deletes the markers of segments durably. Call it before those segments are deleted, replaced or truncated.</summary>
     internal static void Remove(Segment[] segments)
@@ -57,9 +51,26 @@ internal sealed record SealMarker(string Path, long BaseOffset, int SizeBytes)
     internal static SealMarker? Parse(string directory, DiskEntry entry) =>
         !entry.IsDirectory
         && entry.Name.StartsWith(Prefix, StringComparison.Ordinal)
-        && entry.Name.Split('.') is [_, var offset, var size, "deleted"]
+        && entry.Name.Split('.') is [_, var offset, var next, var size, "deleted"]
         && long.TryParse(offset, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var baseOffset)
+        && long.TryParse(next, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var nextOffset)
         && int.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out var sizeBytes)
-            ? new SealMarker(System.IO.Path.Join(directory, entry.Name), baseOffset, sizeBytes)
+            ? new SealMarker(System.IO.Path.Join(directory, entry.Name), baseOffset, nextOffset, sizeBytes)
             : null;
+
+    private static SealMarker Write(Segment neighbor, long baseOffset, long nextOffset, int sizeBytes)
+    {
+        var name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{baseOffset:x}.{nextOffset:x}.{sizeBytes}{SegmentNames.Deleted}");
+        var marker = new SealMarker(System.IO.Path.Join(neighbor.Directory, name), baseOffset, nextOffset, sizeBytes);
+        try
+        {
+            neighbor.Disk.Open(marker.Path, FileOpen.CreateOrTruncate).Dispose();
+        }
+        catch (ResourceExhaustedException)
+        {
+            // A marker must not delay the deletions that free the disk. The next startup creates it.
+        }
+
+        return marker;
+    }
 }

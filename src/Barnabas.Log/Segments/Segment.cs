@@ -79,6 +79,9 @@ internal sealed class Segment
     /// <summary>The records that the log has lost directly before this segment, or null. Any thread may read it.</summary>
     internal MissingRange? MissingBefore { get; set; }
 
+    /// <summary>The start of <see cref="MissingBefore"/>, or else the base offset.</summary>
+    internal long FirstExpectedOffset => MissingBefore?.FirstOffset ?? BaseOffset;
+
     /// <summary>The largest timestamp in the first batch, from which the segment's age is measured, or -1 if unknown.</summary>
     internal long FirstTimestampMs { get; private set; } = -1;
 

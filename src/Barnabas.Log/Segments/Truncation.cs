@@ -116,6 +116,11 @@ internal static class Truncation
         return new Segment(disk, directory, baseOffset, new SegmentLease(data), new SegmentIndexes()) { ModifiedMs = nowMs };
     }
 
+    /// <summary>
+    /// Deletes the epoch history before a <see cref="Restart"/>. After a crash, it would suggest that the old segments are missing.
+    /// </summary>
+    internal static void DeleteEpochs(IDisk disk, string directory) => disk.Delete(Path.Join(directory, SegmentNames.LeaderEpochs));
+
     internal static void DeleteSnapshotsAbove(IDisk disk, string directory, long offset)
     {
         foreach (var entry in disk.List(directory))

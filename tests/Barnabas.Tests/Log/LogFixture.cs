@@ -26,6 +26,8 @@ internal sealed class LogFixture : IDisposable
 
     public bool TruncatesAtHole { get; set; }
 
+    public bool IsReplicated { get; set; }
+
     public string Directory => _folder.At("t-0");
 
     public PartitionLog Log => _log ??= Open().Log;
@@ -43,6 +45,7 @@ internal sealed class LogFixture : IDisposable
                 IsClean = clean,
                 RemovesHoles = ClosesHoles,
                 TruncatesAtHole = TruncatesAtHole,
+                IsReplicated = IsReplicated,
                 RecoveryPoint = recoveryPoint,
                 LogStartOffset = logStart,
                 HighWatermark = highWatermark,

@@ -195,7 +195,14 @@ internal sealed class StartupLogLoader(
             }
 
             var config = _configs[found.Partition.Topic];
-            var opened = directory.Files.OpenLog(found, config, dependencies.Clock.WallMs, CanRefetch(found, image));
+            var partition = found.TopicId is { } topicId ? image.Topics.Find(topicId)?.Find(found.Partition.Partition) : null;
+            var opened = directory.Files.OpenLog(
+                found,
+                config,
+                dependencies.Clock.WallMs,
+                CanRefetch(partition),
+                partition?.Replicas.Length > 1
+            );
             ReportRecovery(found.Partition, opened.Report);
             return new FoundLog(found.TopicId, opened.Log, directory);
         }
@@ -226,10 +233,8 @@ internal sealed class StartupLogLoader(
     }
 
     // Returns whether another broker has all committed records, because its replica is in the ISR or is an eligible leader replica.
-    private bool CanRefetch(PartitionDirectory found, MetadataImage image) =>
-        found.TopicId is { } topicId
-        && image.Topics.Find(topicId)?.Find(found.Partition.Partition) is { } partition
-        && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != dependencies.Config.Broker.NodeId);
+    private bool CanRefetch(PartitionImage? partition) =>
+        partition is not null && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != dependencies.Config.Broker.NodeId);
 
     private void ReportOffline(PartitionDirectory partition, string reason) =>
         dependencies.Log.Error("recovery", $"{partition.Partition} is offline: {reason}");

@@ -13,7 +13,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Replication.Fetchers;
 
 /// <summary>
-/// One attempt to restart the log of a follower whose next records are not on its leader's disk. Owned by the fetcher's loop.
+/// One attempt to restart the log of a follower whose next records are not on its leader's disk, or that has lost records.
+/// Owned by the fetcher's loop.
 /// </summary>
 /// <param name="followed">The partition, whose task applies the result.</param>
 /// <param name="dependencies">The fetcher's dependencies.</param>
@@ -70,6 +71,23 @@ internal sealed class FollowerReset(
                     }))
         );
     }
+
+    /// <summary>
+    /// Permits an incomplete follower to replace its log, unless the leader lacks records too. Such a leader fails every timestamp lookup.
+    /// </summary>
+    public void VerifyLeader() => Query(long.MaxValue, (error, _) =>
+        {
+            if (error == ErrorCode.None)
+            {
+                followed.Task.OnLeaderComplete(followed.LeaderEpoch);
+            }
+            else if (error == ErrorCode.KafkaStorageError && followed.ErrorCount >= QuietFailures && int.IsPow2(followed.ErrorCount))
+            {
+                dependencies.Warn($"{Replica.Partition} keeps its incomplete log, because its leader lacks records too");
+            }
+
+            retry();
+        });
 
     private void StartAfter(TieredReplica tiered, RemoteSegment segment, long logStartOffset)
     {
@@ -131,28 +149,31 @@ internal sealed class FollowerReset(
             }));
     }
 
-    private void ListOffset(long timestamp, Action<long> found)
+    private void ListOffset(long timestamp, Action<long> found) => Query(timestamp, (error, offset) =>
+        {
+            if (error == ErrorCode.None && offset >= 0)
+            {
+                found(offset);
+            }
+            else
+            {
+                retry();
+            }
+        });
+
+    private void Query(long timestamp, Action<ErrorCode?, long> done)
     {
         var request = OffsetQueries.Create([(Replica.Partition.Topic, Replica.Partition.Partition, followed.LeaderEpoch)], timestamp);
         request.ReplicaId = dependencies.NodeId;
         send(new PeerCall<ListOffsetsResponse>(request, (response, _) =>
             {
-                if (response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, Offset: >= 0 } result] }])
-                {
-                    found(result.Offset);
-                }
-                else if (
-                    followed.ErrorCount == QuietFailures
-                    && response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.TopicAuthorizationFailed }] }]
-                )
+                var result = response?.Topics is [{ Partitions: [var only] }] ? only : null;
+                if (followed.ErrorCount == QuietFailures && result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
                 {
                     dependencies.Warn($"Cannot replicate {Replica.Partition}: its leader requires Describe on the topic for this broker");
-                    retry();
                 }
-                else
-                {
-                    retry();
-                }
+
+                done(result?.ErrorCode, result?.Offset ?? -1);
             }));
     }
 

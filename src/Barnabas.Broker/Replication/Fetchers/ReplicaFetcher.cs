@@ -412,6 +412,10 @@ internal sealed class ReplicaFetcher
         {
             RetrySoon(task);
         }
+        else if (task.AwaitsCompleteLeader)
+        {
+            BeginReset(followed).VerifyLeader();
+        }
         else if (task.Error != ErrorCode.None)
         {
             BackOff(followed);
@@ -447,10 +451,7 @@ internal sealed class ReplicaFetcher
 
     private void ResetLog(FollowedPartition followed, ErrorCode error, long leaderStartOffset)
     {
-        followed.IsBusy = true;
-        followed.SkippedOffsets = null;
-        Forget(followed);
-        var reset = new FollowerReset(followed, _dependencies, _shared.Loop, Send, () => BackOff(followed));
+        var reset = BeginReset(followed);
         if (error == ErrorCode.OffsetOutOfRange)
         {
             reset.StartAtLogStart();
@@ -461,6 +462,14 @@ internal sealed class ReplicaFetcher
             _catchUp.Release(followed);
             reset.StartAfterRemoteSegment(leaderStartOffset);
         }
+    }
+
+    private FollowerReset BeginReset(FollowedPartition followed)
+    {
+        followed.IsBusy = true;
+        followed.SkippedOffsets = null;
+        Forget(followed);
+        return new FollowerReset(followed, _dependencies, _shared.Loop, Send, () => BackOff(followed));
 
         void Send(PeerCall call)
         {

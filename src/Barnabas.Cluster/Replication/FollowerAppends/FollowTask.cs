@@ -71,6 +71,12 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// </summary>
     public ErrorCode Error { get; private set; }
 
+    /// <summary>Whether the log has lost records that the leader has, and waits for <see cref="OnLeaderComplete"/>. Thread-safe.</summary>
+    public bool AwaitsCompleteLeader => replica.Following is { LeaderHasMissing: true, NeedsNewCopy: false };
+
+    /// <summary>Records that the leader of an epoch lacks no records, so that its log may replace this one. Thread-safe.</summary>
+    public void OnLeaderComplete(int leaderEpoch) => replica.Following.CompleteLeaderEpoch = leaderEpoch;
+
     /// <summary>Makes the next run apply only the leader's offsets, after a run that has succeeded.</summary>
     public void PrepareOffsetUpdate(long highWatermark, long logStartOffset)
     {

@@ -27,14 +27,20 @@ internal sealed class FollowerAppender(Replica replica)
     public int LastEpoch => replica.View.Epochs.GetEpochAt(replica.View.LogEndOffset - 1);
 
     /// <summary>Whether this epoch's leader has records that this log has lost. Any thread may read it.</summary>
-    public bool NeedsNewCopy { get; set; }
+    public bool LeaderHasMissing { get; set; }
+
+    /// <summary>The latest leader epoch whose leader has shown that its log is complete, or -1. Any thread may use it.</summary>
+    public int CompleteLeaderEpoch { get; set; } = -1;
+
+    /// <summary>Whether a copy of the leader's log would restore records, and lose none. Any thread may read it.</summary>
+    public bool NeedsNewCopy => LeaderHasMissing && CompleteLeaderEpoch == replica.State.LeaderEpoch;
 
     /// <summary>Resets the state at the start of a leader epoch.</summary>
     public void StartEpoch()
     {
         HighWatermark = 0;
         LogStartOffset = 0;
-        NeedsNewCopy = false;
+        LeaderHasMissing = false;
     }
 
     /// <summary>

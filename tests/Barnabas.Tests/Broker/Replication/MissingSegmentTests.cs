@@ -3,6 +3,7 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Reading;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
@@ -110,6 +111,106 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Damage(_leader, 8);
         await _leader.Start();
         Assert.Null(_leader.Replicas.Find("t", 0));
+        await _leader.Stop();
+        await _leader.Start();
+        Assert.Null(_leader.Replicas.Find("t", 0));
+    }
+
+    [Theory, InlineData("delete", 0), InlineData("compact", 0), InlineData("delete", 4)]
+    public async Task Loss_is_found_without_markers(string policy, int segment)
+    {
+        await StartAsync(policy);
+        await StopBothAsync();
+        Damage(_leader, segment);
+        DeleteMarkers(_leader);
+        await StartBothAsync();
+        Polling.Until(() => Partition.Leader == 2);
+        AssertReplicas(All);
+    }
+
+    [Fact]
+    public async Task Shared_gaps_without_markers_are_compared_once_and_need_no_copy()
+    {
+        await StartAsync();
+        await StopBothAsync();
+        foreach (var node in (TestNode[])[_leader, _follower])
+        {
+            Damage(node, 0);
+            Damage(node, 4);
+            DeleteMarkers(node);
+        }
+
+        await StartBothAsync();
+        AssertReplicas("2 3 6 7 8");
+        Assert.All(_nodes, node => Assert.Empty(Directory.GetDirectories(node.Data, "*-stray")));
+        await StopBothAsync();
+        await _leader.Start();
+        Assert.False(_leader.Replicas.Find("t", 0)!.View.HasMissingRecords);
+    }
+
+    [Theory, InlineData(6, 6, 2), InlineData(2, 4, 4)]
+    public async Task Replicas_with_different_gaps_keep_their_records(int leaderFirst, int leaderLast, int followerSegment)
+    {
+        const string Report = "no replica is complete";
+        await StartAsync();
+        await StopBothAsync();
+        var segment = GetFiles(_follower, $"{followerSegment:D20}.log").Single();
+        var bytes = File.ReadAllBytes(segment);
+        Damage(_leader, leaderFirst);
+        Damage(_leader, leaderLast);
+        Damage(_follower, followerSegment);
+        await StartBothAsync();
+        Polling.Until(() => Partition.Isr.Length == 2 || _leader.Log.Contains(Report, StringComparison.Ordinal));
+        Assert.Contains(Report, _leader.Log);
+        if (followerSegment < leaderFirst)
+        {
+            Polling.Until(() => _follower.Log.Contains("keeps its incomplete log", StringComparison.Ordinal));
+        }
+
+        await _follower.Stop();
+        Assert.Empty(Directory.GetDirectories(_follower.Data, "*-stray"));
+        File.WriteAllBytes(segment, bytes);
+        await _follower.Start();
+        Polling.Until(() => Partition.Leader == 2);
+        AssertReplicas(All);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Operator_resolves_different_gaps(bool trims)
+    {
+        await StartAsync();
+        await StopBothAsync();
+        Damage(_leader, 6);
+        Damage(_follower, 0);
+        Damage(_follower, 4);
+        if (!trims)
+        {
+            Directory.Delete(_follower.At("data/t-0"), recursive: true);
+        }
+
+        await StartBothAsync();
+        if (trims)
+        {
+            await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
+            await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("t", 0)] = 9 });
+        }
+
+        Polling.Until(() => Partition.Isr.Length == 2);
+        Polling.Until(() => _follower.Replicas.Find("t", 0)?.View is { HasMissingRecords: false, LogEndOffset: 9 });
+        Assert.Equal(trims ? 9 : 0, _follower.Replicas.Find("t", 0)!.View.LogStartOffset);
+    }
+
+    [Fact]
+    public async Task Leader_accepts_the_loss_of_uploaded_segments_without_its_followers()
+    {
+        await StartTieredAsync();
+        Polling.Until(() =>
+            _leader.Replicas.Find("t", 0) is { } replica && PartitionReader.FindRemote(replica)?.FindUploadedEnd(replica.View) >= 2
+        );
+        await StopBothAsync();
+        Damage(_leader, 0);
+        await _leader.Start();
+        Polling.Until(() => _leader.Replicas.Find("t", 0) is { View: { HasMissingRecords: false, LogStartOffset: 0 } });
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -183,16 +284,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     [Theory, InlineData(0, 0), InlineData(4, 1)]
     public async Task Follower_rejoins_if_its_missing_records_are_only_in_tiered_storage(int segment, int strayCount)
     {
-        _settings =
-        [
-            "remote.log.storage.system.enable=true",
-            $"rsm.config.storage.root={_store.Path}",
-            "remote.log.manager.task.interval.ms=100",
-            "rlmm.config.remote.log.metadata.topic.num.partitions=1",
-        ];
-        await StartAsync(minIsr: 1);
-        SetTopic("remote.storage.enable", "true");
-        Polling.Until(() => Directory.GetFiles(_store.Path, "*.log", SearchOption.AllDirectories).Length >= 4);
+        await StartTieredAsync();
         await _leader.Stop();
         Damage(_leader, segment);
         SetTopic("local.retention.bytes", "1");
@@ -203,6 +295,22 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Assert.Equal(0, _leader.Replicas.Find("t", 0)!.View.LogStartOffset);
         Assert.Equal(strayCount, Directory.GetDirectories(_leader.Data, "*-stray").Length);
     }
+
+    private async Task StartTieredAsync()
+    {
+        _settings =
+        [
+            "remote.log.storage.system.enable=true",
+            $"rsm.config.storage.root={_store.Path}",
+            "remote.log.manager.task.interval.ms=100",
+            "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+        ];
+        await StartAsync(minIsr: 1);
+        SetTopic("remote.storage.enable", "true");
+        Polling.Until(() => Directory.GetFiles(_store.Path, "*.log", SearchOption.AllDirectories).Length >= 4);
+    }
+
+    private void DeleteMarkers(TestNode node) => Array.ForEach(GetFiles(node, "*.deleted"), File.Delete);
 
     private void SetTopic(string key, string value) => _controller.Set(2, _topic, key, value, waitsForReplicas: false);
 

@@ -1,0 +1,101 @@
+using Barnabas.Log;
+using Barnabas.Log.Tiering;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Tests.Log;
+
+/// <summary>Tests which gaps count as missing records. The log has three sealed segments of two records each.</summary>
+public sealed class SegmentInventoryTests : IDisposable
+{
+    private static readonly LogConfig Tiered = LogConfig.Default with { Tiering = new(), RemoteCleanup = RemoteCleanup.Expired };
+    private readonly LogFixture _log = new() { IsReplicated = true };
+
+    public SegmentInventoryTests()
+    {
+        _log.Log.MarkSegments();
+        for (var i = 0; i < 3; i++)
+        {
+            _log.Append(2);
+            _log.Log.Roll(_log.NowMs);
+        }
+
+        _log.Append();
+        _log.Log.Close();
+    }
+
+    public void Dispose() => _log.Dispose();
+
+    [Theory, InlineData(0, "sealed.*"), InlineData(2, "sealed.*"), InlineData(2, "sealed.2.*")]
+    public void Loss_without_a_marker_is_found_and_outlasts_a_new_configuration(long segment, string markers)
+    {
+        Delete($"{segment:D20}.*", markers);
+        Open().MarkSegments();
+        _log.Config = Tiered;
+        var log = _log.ReopenClean().Log;
+        Assert.Equal((0, segment, segment + 2), (log.View.LogStartOffset, log.Missing?.FirstOffset, log.Missing?.NextOffset));
+    }
+
+    [Fact]
+    public void Loss_includes_the_unmarked_segment_before_a_marked_one()
+    {
+        Delete("*00.log", "*02.log", "sealed.0.*");
+        Assert.Equal(0, Open().Missing?.FirstOffset);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Change_of_tiering_keeps_the_start_of_missing_records(bool wasTiered)
+    {
+        Delete("*00.log");
+        _log.Config = wasTiered ? Tiered : LogConfig.Default;
+        var log = Open();
+        log.Config = Tiered with { Tiering = wasTiered ? null : new() };
+        Assert.Equal(0, log.Publish(7).LogStartOffset);
+    }
+
+    [Fact]
+    public void Deletion_that_precedes_its_checkpoints_is_no_loss()
+    {
+        Delete("sealed.*");
+        File.Move(_log.GetPath(0, ".log"), _log.GetPath(0, ".log.deleted"));
+        Assert.Null(_log.Open(recoveryPoint: 6).Log.Missing);
+    }
+
+    [Fact]
+    public void Crash_after_a_full_truncation_is_no_loss()
+    {
+        Open().TruncateFully(20, _log.NowMs);
+        Assert.Null(_log.ReopenAfterCrash(recoveryPoint: 7).Log.Missing);
+    }
+
+    [Fact]
+    public void Gap_in_a_formerly_compacted_log_is_no_loss()
+    {
+        Delete("*02.log", "sealed.*");
+        Assert.Null(_log.Open(clean: true, firstDirty: 6).Log.Missing);
+    }
+
+    [Fact]
+    public void Replicated_gap_is_no_loss()
+    {
+        Open().MarkSegments();
+        _log.Log.Config = LogConfig.Default with { SegmentBytes = 100 };
+        _log.AppendVerbatim(LogFixture.Batch(1, new BatchOptions { BaseOffset = 20 }));
+        Assert.Equal(20, _log.Log.View.ActiveSegmentOffset);
+        Assert.Null(_log.ReopenClean().Log.Missing);
+    }
+
+    [Fact]
+    public void Lost_end_is_remembered_until_a_replica_uses_the_log()
+    {
+        Delete("*04.log", "*06.log");
+        Assert.True(Open().HasLostEnd);
+        Assert.True(_log.ReopenClean().Log.HasLostEnd);
+        _log.Log.MarkSegments();
+        Assert.False(_log.ReopenClean().Log.HasLostEnd);
+    }
+
+    private PartitionLog Open() => _log.Open(clean: true, recoveryPoint: 7, highWatermark: 7).Log;
+
+    private void Delete(params string[] patterns) =>
+        Array.ForEach([.. patterns.SelectMany(pattern => Directory.GetFiles(_log.Directory, pattern))], File.Delete);
+}
