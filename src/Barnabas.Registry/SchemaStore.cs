@@ -76,7 +76,7 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
             for (var attempt = 0; ; attempt++)
             {
                 var snapshot = await ReadAsync(deadline.Token);
-                var change = new RegistryChange(snapshot, clusterId, schemas.ForeignIds, limits, deadline.Token);
+                var change = new RegistryChange(snapshot, clusterId, schemas, limits, deadline.Token);
                 var result = await ParseAsync(() => decide(change), deadline.Token);
                 if (change.ListRecords() is not [_, ..] records)
                 {

@@ -7,6 +7,7 @@ using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schemas;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol;
@@ -85,6 +86,10 @@ internal sealed class BrokerSchemas : BrokerFeature
         bool IsPromoted(string mirror) =>
             MirrorTopics.Where(topic => topic.Mirror == mirror).Select(topic => topic.IsReadOnly).Distinct().ToList() is [false];
     }
+
+    /// <summary>Returns whether the topic may have lost all its records, although uploaded records still have their IDs.</summary>
+    public bool MayBeEmptied(SchemaSnapshot snapshot) =>
+        snapshot is { EndOffset: 0, Source.LeaderEpoch: > 0 } && Image.Topics.Find(TopicNames.RemoteLogMetadata) is not null;
 
     /// <summary>Brings everything that is committed now into <see cref="Current"/>. The callback receives null, or the problem.</summary>
     public void CatchUp(Action<string?> done) => Post(() => _parts.Value.Replay.CatchUp(done));

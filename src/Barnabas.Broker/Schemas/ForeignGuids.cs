@@ -18,7 +18,17 @@ internal static class ForeignGuids
 
     /// <summary>Returns the match with the lowest ID, so that a later registration cannot take over an alias.</summary>
     public static SchemaVersion? Find(IEnumerable<SchemaVersion> versions, Guid guid) =>
-        versions.Where(each => Known.GetValue(each, static version => new(TryDerive(version))).Value == guid).MinBy(each => each.Id);
+        versions.Where(each => GetAlias(each) == guid).MinBy(each => each.Id);
+
+    /// <summary>Returns the result of <see cref="Find"/> for every alias.</summary>
+    public static Dictionary<Guid, SchemaVersion> CreateIndex(IEnumerable<SchemaVersion> versions) =>
+        versions
+            .Where(each => GetAlias(each) is not null)
+            .OrderBy(each => each.Id)
+            .DistinctBy(GetAlias)
+            .ToDictionary(each => GetAlias(each)!.Value);
+
+    private static Guid? GetAlias(SchemaVersion version) => Known.GetValue(version, static each => new(TryDerive(each))).Value;
 
     private static Guid? TryDerive(SchemaVersion version)
     {

@@ -46,6 +46,7 @@ internal sealed class BrokerTiering : BrokerFeature
     {
         var keys = new StoreKeys(broker.Config);
         var backups = new BackupFolder(dependencies.Store, keys, dependencies.ClusterId);
+        var generations = new BackupGenerations(dependencies.Store, keys, dependencies.ClusterId);
         var ownership = new StoreOwnership(broker, dependencies, new(dependencies.Store, keys, dependencies.ClusterId), backups);
         var guard = new StoreGuard(broker, dependencies, keys, ownership);
         var isBucket = BucketSettings.Find(broker.Config) is not null;
@@ -107,8 +108,8 @@ internal sealed class BrokerTiering : BrokerFeature
             _sweep,
             _lateObjects,
             new BackupTask(_loop, _tier, broker, backups),
-            new SchemaBackupTask(_loop, _tier, broker, backups, dependencies.Schemas),
-            new GenerationTask(_loop, _tier, broker, new(dependencies.Store, keys, dependencies.ClusterId)),
+            new SchemaBackupTask(_loop, _tier, broker, backups, generations, dependencies.Schemas),
+            new GenerationTask(_loop, _tier, broker, generations),
         ];
         if (_downloads is not null)
         {

@@ -12,6 +12,7 @@ using Barnabas.Log;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Retention;
+using Barnabas.Log.Tiering;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -122,6 +123,9 @@ public sealed class Replica
 
     /// <summary>Whether this leader serves nothing yet, because an extension is restoring its log. Thread-safe.</summary>
     public bool IsRecovering => _isRecovering;
+
+    /// <summary>Whether the log is known to be the one that this replica has last used. Thread-safe.</summary>
+    public bool HasKeptFiles => _log.Origin == LogOrigin.Kept;
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);

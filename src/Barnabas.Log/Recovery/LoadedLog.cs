@@ -46,7 +46,7 @@ internal sealed class LoadedLog
     internal List<SealMarker>? LostEnd { get; init; }
 
     /// <inheritdoc cref="LogOrigin"/>
-    internal LogOrigin Origin { get; init; } = LogOrigin.Created;
+    internal LogOrigin Origin { get; init; } = LogOrigin.Replaced;
 
     internal long LogStartOffset { get; init; }
 

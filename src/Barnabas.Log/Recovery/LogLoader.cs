@@ -203,8 +203,8 @@ internal sealed class LogLoader(LogOpenRequest request)
                 LostEnd = _lostEnd,
                 Origin =
                     _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
-                    : hadSegments ? LogOrigin.Kept
-                    : LogOrigin.Created,
+                    : hadSegments && request.RecoveryPoint <= _logEnd ? LogOrigin.Kept
+                    : LogOrigin.Replaced,
                 LogStartOffset = logStart,
                 LogEndOffset = _logEnd,
                 HighWatermark = highWatermark,

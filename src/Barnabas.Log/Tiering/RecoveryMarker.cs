@@ -8,8 +8,8 @@ public enum LogOrigin
     /// <summary>The files are those that the replica has last used.</summary>
     Kept,
 
-    /// <summary>The directory had no segments, so the log may replace a lost one.</summary>
-    Created,
+    /// <summary>The directory had no segments, or they ended before the flushed offset, so the log may replace a longer one.</summary>
+    Replaced,
 
     /// <summary>The log has a <see cref="RecoveryMarker"/>.</summary>
     Recovering,

@@ -1,3 +1,4 @@
+using Barnabas.Client;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Tiering.Restoring;
 using static Barnabas.Tests.Registry.TestRegistry;
@@ -57,15 +58,50 @@ public sealed class TieringTests : RestoredNodes
 
         async Task RegisterAndLoseDisksAsync(string name)
         {
-            await using (var registry = new TestRegistry(Node.Running))
-            {
-                Assert.Equal(1, (await registry.RegisterAsync("s", Avro(name))).Id);
-                Polling.Until(() => OpenBackups().ReadSchemas() is [_, ..]);
-                AwaitBackup();
-            }
+            Assert.Equal(1, await RegisterAsync(name));
+            Polling.Until(() => OpenBackups().ReadSchemas()?.Any(record => record.TryParseVersion()?.Subject == name) == true);
 
             await LoseDisksAsync();
         }
+    }
+
+    [Fact]
+    public async Task Emptied_topic_neither_reuses_IDs_nor_replaces_the_last_copy_of_its_schemas()
+    {
+        await StartWithHistoryAsync();
+        Assert.Equal(1, await RegisterAsync("a"));
+        Polling.Until(() => OpenBackups().ReadSchemas()?.Length == 2);
+        AwaitBackup();
+        await Node.Stop();
+        Directory.Delete(Node.At("data/_schemas-0"), recursive: true);
+        await Node.Start();
+
+        Assert.True(await RegisterAsync("b") > 100_000);
+        Polling.Until(() => Node.Log.Contains("which is kept as"));
+        await LoseDisksAsync();
+        await RestoreAsync("--backup", Node.Log.Split(' ', ';').First(word => word.EndsWith("Z-schemas", StringComparison.Ordinal)));
+
+        Assert.Equal(1, await RegisterAsync("a"));
+    }
+
+    [Fact]
+    public async Task Unclean_election_does_not_reuse_the_IDs_of_lost_schemas()
+    {
+        Configure(Node, "offsets.topic.replication.factor=1");
+        await Node.Start();
+        await RegisterAsync("a");
+        var (second, third) = (await JoinAsync(), await JoinAsync());
+        await Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("_schemas", 0)] = [2, 3] });
+        await Polling.Until(async () => await Admin.Topics.DescribeAsync("_schemas") is { Partitions: [{ Replicas.Count: 2 }] });
+        await SetAsync("min.insync.replicas=1", "_schemas");
+        await third.Stop();
+        Assert.Equal(2, await RegisterAsync("b"));
+        await second.Stop();
+        await third.Start();
+
+        await Admin.Replicas.ElectUncleanLeadersAsync([new("_schemas", 0)]);
+
+        Assert.True(await RegisterAsync("c") > 100_000);
     }
 
     [Fact]
@@ -78,5 +114,11 @@ public sealed class TieringTests : RestoredNodes
         await Polling.Until(async () =>
             await Admin.Topics.DescribeAsync("_schemas") is { IsInternal: false, Partitions: [{ Isr.Count: 2 }] }
         );
+    }
+
+    private async Task<int> RegisterAsync(string name)
+    {
+        await using var registry = new TestRegistry(Node.Running);
+        return (await registry.RegisterAsync(name, Avro(name))).Id;
     }
 }

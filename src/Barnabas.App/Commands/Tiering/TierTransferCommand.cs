@@ -90,7 +90,7 @@ internal static class TierTransferCommand
 
         tokens.Write(Fence, 0);
         if (
-            new BackupGenerations(store, keys, clusterId).Create(SystemClock.Instance.WallMs, isFromTransfer: true, () => { }) is
+            new BackupGenerations(store, keys, clusterId).Create(SystemClock.Instance.WallMs, GenerationKind.Transfer, () => { }) is
             { } generation
         )
         {

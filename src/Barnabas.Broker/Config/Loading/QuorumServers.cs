@@ -137,7 +137,7 @@ internal static class QuorumServers
         }
 
         // An unresolvable name that is the only entry may be this node's own, as is common in containers. NamedPeers decides whether such
-        // a node may create a cluster. Beside other entries, the name belongs to a node that has not started yet.
+        // a node may create a cluster. With other entries, the name belongs to a node that has not started yet.
         return others.Count > 0 || servers.Distinct().Count() > 1 ? [.. others, .. unresolved] : [];
     }
 

@@ -108,11 +108,11 @@ internal sealed class SubjectRule(SchemaValidation validation, string topic, boo
 
         public long ViewNumber { get; }
 
+        private Dictionary<Guid, SchemaVersion> ByAlias => field ??= ForeignGuids.CreateIndex(_byGuid.Values);
+
         public bool Contains(int id) => id == _latestId || _byId.ContainsKey(id);
 
         public SchemaVersion? Find(in SchemaTag tag) =>
-            tag.Guid is { } guid
-                ? _byGuid.GetValueOrDefault(guid) ?? ForeignGuids.Find(_byGuid.Values, guid)
-                : _byId.GetValueOrDefault(tag.Id);
+            tag.Guid is { } guid ? _byGuid.GetValueOrDefault(guid) ?? ByAlias.GetValueOrDefault(guid) : _byId.GetValueOrDefault(tag.Id);
     }
 }

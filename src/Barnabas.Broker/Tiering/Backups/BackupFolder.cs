@@ -98,8 +98,9 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
     public void Write(IEnumerable<SchemaRecord> schemas) =>
         Write(GetKey(StateTopics.Schemas, 0), schemas, BackupJson.Default.IEnumerableSchemaRecord);
 
-    /// <summary>Returns the records of the schema registry, or null if they have no backup.</summary>
-    public SchemaRecord[]? ReadSchemas() => Read(GetKey(StateTopics.Schemas, 0), BackupJson.Default.SchemaRecordArray);
+    /// <summary>Returns the records of the schema registry, or null if their backup is missing, or corrupt and not required.</summary>
+    public SchemaRecord[]? ReadSchemas(bool isRequired = true) =>
+        Read(GetKey(StateTopics.Schemas, 0), BackupJson.Default.SchemaRecordArray, isRequired);
 
     /// <summary>Returns the IDs of this cluster and of those that it was restored from, whose segments are its history.</summary>
     public List<string> ListLineage() => [clusterId, .. ListNames(Ancestors)];

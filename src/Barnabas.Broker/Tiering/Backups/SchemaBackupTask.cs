@@ -1,7 +1,9 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Base.Text;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Schemas;
+using Barnabas.Cluster.Schemas;
 using Barnabas.Cluster.Tiering;
 using Barnabas.Cluster.Tiering.Tasks;
 using Barnabas.Cluster.Topics;
@@ -17,10 +19,11 @@ internal sealed class SchemaBackupTask(
     TieringDependencies tier,
     BrokerContext broker,
     BackupFolder folder,
+    BackupGenerations generations,
     BrokerSchemas schemas
 ) : TieringTask(loop, tier, "backing up the schemas")
 {
-    private (SchemaSource?, long EndOffset, int Owner) _uploaded;
+    private (SchemaSource? Source, long EndOffset, int Owner) _uploaded;
 
     protected override void BeginRound()
     {
@@ -50,6 +53,11 @@ internal sealed class SchemaBackupTask(
             () =>
             {
                 Tier.VerifyOwner();
+                if (source != _uploaded.Source)
+                {
+                    KeepLostSchemas(state);
+                }
+
                 folder.Write(state.ToRecords(writer: "backup"));
             },
             Then(() =>
@@ -58,5 +66,23 @@ internal sealed class SchemaBackupTask(
                 EndRound();
             })
         );
+    }
+
+    // Runs on a worker. After an election, the backup may have the last copy of the schemas of uploaded records.
+    private void KeepLostSchemas(SchemaState state)
+    {
+        var count = (folder.ReadSchemas(isRequired: false) ?? []).Count(record =>
+            record.TryParseVersion() is { } version && state.ListById(version.Id).All(each => each.Fingerprint != version.Fingerprint)
+        );
+        if (
+            count > 0
+            && generations.Create(Tier.GetTrustedTimeMs(), GenerationKind.Schemas, () => Tier.Workers.RenewDeadline(0)) is { } name
+        )
+        {
+            Tier.Warn(
+                $"{StateTopics.Schemas} lacks {Plural.Format(count, "version")} of its backup, which is kept as {name}; "
+                    + "see 'Recover lost schemas' in docs/operate/restore-from-tier.md"
+            );
+        }
     }
 }

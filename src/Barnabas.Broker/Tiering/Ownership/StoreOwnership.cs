@@ -101,7 +101,10 @@ internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependen
             || stored.Exists(name => name.TimelineId == lineage.Current?.Id)
             || backups.FindLatest() is not { } latest
             || (latest.HasToken && stored is not [])
-            || (HasMetadata(lineage, latest) && (lineage.Current is null || HasRecords(backups.Find(broker.Config.NodeId))));
+            || (
+                HasMetadata(lineage, latest)
+                && (lineage.Current is null || HasRecords(broker.Metadata.Image, backups.Find(broker.Config.NodeId)))
+            );
 
     // Within one metadata log, a higher offset never has an earlier time.
     private bool HasMetadata(ClusterLineage lineage, ClusterBackup backup) =>
@@ -110,9 +113,33 @@ internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependen
             .Append(_start!)
             .Any(own => backup.MetadataOffset > own.Offset && backup.MetadataMs < own.TimeMs);
 
-    private bool HasRecords(ClusterBackup? own) =>
+    private bool HasRecords(MetadataImage image, ClusterBackup? own) =>
         own is not { RestoredFrom: null }
-        || !own.Logs.Any(log => broker.Replicas.Table.Find(log.TopicId, log.Partition)?.View.LogEndOffset < log.EndOffset);
+        || own.Logs.Join(own.Topics, log => log.TopicId, topic => topic.Id, (log, topic) => HasRecords(image, log, topic.LeaderEpoch))
+            .All(isPresent => isPresent);
+
+    private bool HasRecords(MetadataImage image, LogBackup log, int leaderEpoch)
+    {
+        if (broker.Replicas.Table.Find(log.TopicId, log.Partition) is { } replica)
+        {
+            // The records of later epochs do not count, because a copy may have written them. Lost files say nothing about the cluster.
+            var view = replica.View;
+            var end = view.Epochs.Entries.ToArray().Where(entry => entry.Epoch > leaderEpoch).Min(entry => (long?)entry.StartOffset);
+            return !replica.HasKeptFiles || (end ?? view.LogEndOffset) >= log.EndOffset;
+        }
+
+        var id = broker.Config.NodeId;
+        if (
+            image.Topics.Find(log.TopicId)?.Find(log.Partition) is { } partition
+            && partition.Replicas.Contains(id)
+            && image.Brokers.Find(id)?.IsDirectoryOnline(partition.GetDirectory(id)) != false
+        )
+        {
+            throw new TieredStorageException("the broker cannot verify the owner of the store until it has opened its logs");
+        }
+
+        return true;
+    }
 
     private void Write(OwnerToken token)
     {

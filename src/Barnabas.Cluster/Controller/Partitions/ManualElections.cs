@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -107,11 +108,19 @@ public static class ManualElections
                 );
         }
 
-        return election.ElectUnclean(topic, index, decision)
-            ? ApiError.None
-            : new ApiError(
-                ErrorCode.EligibleLeadersNotAvailable,
-                $"No replica is online. Start one of the brokers {string.Join(", ", partition.Replicas)}, and retry."
-            );
+        if (election.ElectUnclean(topic, index, decision))
+        {
+            foreach (var policy in TopicPolicy.All)
+            {
+                policy.OnUncleanElection(topic.Name, decision);
+            }
+
+            return ApiError.None;
+        }
+
+        return new ApiError(
+            ErrorCode.EligibleLeadersNotAvailable,
+            $"No replica is online. Start one of the brokers {string.Join(", ", partition.Replicas)}, and retry."
+        );
     }
 }

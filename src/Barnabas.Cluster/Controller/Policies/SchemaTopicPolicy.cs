@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Topics;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
@@ -62,6 +63,17 @@ internal sealed class SchemaTopicPolicy : TopicPolicy
         IsProtected(image, topic) && image.Configs.FindMirrorTopic(topic) is not { IsReadOnly: true }
             ? new(ErrorCode.PolicyViolation, $"Deleting {topic} would delete all schemas, and give their IDs to new ones. {Hint}")
             : ApiError.None;
+
+    /// <summary>Makes the registry skip IDs, because records in other topics may have those of the lost schemas.</summary>
+    public override void OnUncleanElection(string topic, Decision<MetadataRecord> decision)
+    {
+        if (topic == StateTopics.Schemas)
+        {
+            decision.Add(
+                ImageRecords.CreateConfig(ConfigResource.ClusterDefault, StateTopics.ForeignSchemasKey, $"election-{decision.NextOffset}")
+            );
+        }
+    }
 
     private static bool Leaves(SettingsChange change, string key, string value) =>
         change.After.GetValueOrDefault(key) is var after && after != change.Before.Find(key) && after?.Trim() != value;

@@ -24,6 +24,9 @@ internal abstract class TopicPolicy
     /// <summary>Adds the records that must be committed together with a change that all policies have accepted.</summary>
     public virtual void AddRecords(SettingsChange change, Decision<MetadataRecord> decision) { }
 
+    /// <summary>Adds the records that must be committed together with an unclean election that an operator has requested.</summary>
+    public virtual void OnUncleanElection(string topic, Decision<MetadataRecord> decision) { }
+
     /// <summary>Returns whether <see cref="Apply"/> may remove the key, and an AlterConfigs request that omits it must keep it.</summary>
     public virtual bool ManagesKey(string key) => false;
 

@@ -58,7 +58,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
                 && segments.DeletedEnd <= Replica.View.LogEndOffset;
             if (_isSearchOptional)
             {
-                After(MaxOptionalSearchMs, () => EndIfOptional());
+                After(MaxOptionalSearchMs, EndIfOptional);
             }
 
             Search(OnSearched);
@@ -70,30 +70,24 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
 
     protected override void OnSegmentsFound() => _isSearchOptional = false;
 
-    protected override void Fail(Exception error)
-    {
-        if (!EndIfOptional())
-        {
-            base.Fail(
-                error is TieredStorageException
-                    ? new TieredStorageException(
-                        $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
-                    )
-                    : error
-            );
-        }
-    }
+    protected override void Fail(Exception error) =>
+        base.Fail(
+            error is TieredStorageException
+                ? new TieredStorageException(
+                    $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
+                )
+                : error
+        );
 
     private void After(long delayMs, Action action) => new LoopTimer(Owner.Loop, () => Then(action)(null)).Set(delayMs);
 
-    private bool EndIfOptional()
+    private void EndIfOptional()
     {
         if (_isSearchOptional)
         {
+            Tier.Warn($"the leader of {Owner.Partition} continues with its own log, because it could not search the store in time");
             End();
         }
-
-        return _isSearchOptional;
     }
 
     private void OnSearched(SegmentCatalog? catalog, List<RemoteSegment> unverified)

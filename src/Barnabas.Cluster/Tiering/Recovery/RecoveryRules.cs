@@ -12,8 +12,9 @@ internal static class RecoveryRules
         state is { Config.Tiering: not null, LeaderEpoch: > 0 }
         && (
             state.IsUncleanlyElected
-            // The controller elects the only replica cleanly, even if its directory was removed.
-            || (state.ReplicaCount == 1 && replica.Log.Origin != LogOrigin.Kept)
+            || replica.Log.Origin == LogOrigin.Recovering
+            // The controller elects the only replica cleanly, even if its directory was removed or replaced.
+            || (state.ReplicaCount == 1 && replica.Log.Origin == LogOrigin.Replaced)
             // A failback empties the replicas whose local records all follow the common end.
             || (
                 state.Config.FindSettings<MirrorTopicSettings>() is { State: MirrorState.Truncating } mirror
@@ -21,9 +22,9 @@ internal static class RecoveryRules
             )
         );
 
-    /// <summary>Returns whether a leader has new files or was out of sync, as opposed to one that has merely crashed.</summary>
+    /// <summary>Returns whether a leader has other files or was out of sync, as opposed to one that has merely crashed.</summary>
     public static bool HasLostRecords(Replica leader) =>
-        leader.Log.Origin != LogOrigin.Kept || leader.State is { IsUncleanlyElected: true, IsReelected: false, ReplicaCount: > 1 };
+        !leader.HasKeptFiles || leader.State is { IsUncleanlyElected: true, IsReelected: false, ReplicaCount: > 1 };
 
     /// <summary>Makes <see cref="HasLostRecords"/> outlast a restart, until the replica serves or follows another leader.</summary>
     public static void UpdateMarker(Replica replica)

@@ -66,7 +66,7 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
             .Select(each => each.Found)
             .Reverse()
             .SkipWhile(each => each.Name != generation)
-            .FirstOrDefault(each => each.IsFromTransfer);
+            .FirstOrDefault(each => each.Kind == GenerationKind.Transfer);
         var plan = new RestorePlan
         {
             Folder = new(store, _keys, sourceId, generation),

@@ -131,7 +131,9 @@ internal static class TierRestoreCommand
 
     // Two owners may have given one schema ID to different schemas.
     private static string? FindPreviousOwner(RestorePlan plan, HistoryChoices choices) =>
-        plan.Generations.FindLast(each => each.IsFromTransfer && plan.Topics.Exists(topic => choices.GetTimeMs(topic.Name) < each.TimeMs))
+        plan.Generations.FindLast(each =>
+            each.Kind == GenerationKind.Transfer && plan.Topics.Exists(topic => choices.GetTimeMs(topic.Name) < each.TimeMs)
+        )
             is { } previous
             ? "--history selects records from before a transfer of the store, which the latest schemas and offsets may not match. "
                 + $"Add --backup {previous.Name} for those of the previous owner, or --backup latest"

@@ -70,7 +70,7 @@ public sealed class OwnershipTests : RestoredNodes
     }
 
     [Theory]
-    [InlineData(100, 0), InlineData(0, 100)]
+    [InlineData(100, 0), InlineData(0, 2)]
     public async Task Copy_does_not_adopt_a_store_that_a_release_without_tokens_has_continued(int metadataRecords, int records)
     {
         var id = await StartWithHistoryAsync();
@@ -88,6 +88,10 @@ public sealed class OwnershipTests : RestoredNodes
                 }
             );
         var copy = CreateCopy();
+        await copy.Start();
+        AwaitToken(copy);
+        new TieredPartition(() => copy.Port).Write("xyz");
+        await copy.Stop();
         await copy.Start();
         AwaitToken(copy);
         Assert.Equal(0, OtherChanges);
@@ -202,8 +206,8 @@ public sealed class OwnershipTests : RestoredNodes
         await StartWithHistoryAsync();
         AwaitBackup();
         var generations = OpenGenerations();
-        var kept = generations.Create(1, isFromTransfer: true, () => { });
-        Array.ForEach([2, 3, 4], ms => generations.Create(ms, isFromTransfer: false, () => { }));
+        var kept = generations.Create(1, GenerationKind.Transfer, () => { });
+        Array.ForEach([2, 3, 4], ms => generations.Create(ms, GenerationKind.Daily, () => { }));
         for (var day = 0; day < 3; day++)
         {
             var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -270,7 +274,7 @@ public sealed class OwnershipTests : RestoredNodes
     {
         await StartWithHistoryAsync();
         AwaitBackup();
-        var name = OpenGenerations().Create(TieredPartition.NowMs, isFromTransfer: false, () => { })!;
+        var name = OpenGenerations().Create(TieredPartition.NowMs, GenerationKind.Daily, () => { })!;
         await RestartAsync();
         Partition.Write("hi");
         Polling.Until(() => Partition.UploadedEnd == 8);

@@ -1,3 +1,4 @@
+using Barnabas.Client;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
 using Barnabas.Tests.Broker.Handlers;
@@ -111,6 +112,35 @@ public sealed class RestartedLeaderTests : RestoredNodes
         Assert.Equal((7, "cdefgX"), (Partition.Write("X"), Partition.Read(from: 2)));
     }
 
+    [Fact]
+    public async Task Only_replica_with_an_older_folder_continues_after_the_uploads()
+    {
+        await StartWithHistoryAsync();
+        await ReturnToSnapshotAsync(Node, "data/t-0");
+
+        await Node.Start();
+
+        Assert.Equal((10, "defghijX"), (Partition.Write("X"), Partition.Read()));
+    }
+
+    [Fact]
+    public async Task Unfinished_recovery_outlasts_a_reassignment_and_a_restart()
+    {
+        await StartWithHistoryAsync(OneMetadataReplica);
+        await Node.Stop();
+        Directory.Delete(Node.At("data/t-0"), recursive: true);
+        Store.Fail();
+        await Node.Start();
+        await JoinAsync();
+        await Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("t", 0)] = [1, 2] });
+
+        await Node.Stop();
+        Store.Heal();
+        await Node.Start();
+
+        Assert.Equal((6, "abcdefX"), (Partition.Write("X"), Partition.Read()));
+    }
+
     private static async Task CrashAsync(TestNode node)
     {
         await node.Stop();
@@ -118,11 +148,11 @@ public sealed class RestartedLeaderTests : RestoredNodes
     }
 
     // Leaves the node stopped with "abcdefg", after it has uploaded up to "j" and deleted "abc".
-    private async Task ReturnToSnapshotAsync(TestNode node)
+    private async Task ReturnToSnapshotAsync(TestNode node, string folder = "data")
     {
         var partition = new TieredPartition(() => node.Port);
         await node.Stop();
-        LiveFolder.Copy(node.Data, node.At("snapshot"));
+        LiveFolder.Copy(node.At(folder), node.At("snapshot"));
         await node.Start();
         partition.Write("hijk");
         Polling.Until(() => partition.LocalStart == 10);
@@ -130,7 +160,7 @@ public sealed class RestartedLeaderTests : RestoredNodes
         await AwaitCatalogAsync(catalog => catalog.StartOffset == 3);
         await CloseAdminAsync();
         await node.Stop();
-        Directory.Delete(node.Data, recursive: true);
-        Directory.Move(node.At("snapshot"), node.Data);
+        Directory.Delete(node.At(folder), recursive: true);
+        Directory.Move(node.At("snapshot"), node.At(folder));
     }
 }

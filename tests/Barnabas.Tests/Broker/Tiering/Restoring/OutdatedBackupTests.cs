@@ -39,7 +39,7 @@ public sealed class OutdatedBackupTests : RestoredNodes
         var value = RandomNumberGenerator.GetBytes(10_000);
         backups.Write([]);
         Store.Stall("Read");
-        var reading = Task.Run(backups.ReadSchemas);
+        var reading = Task.Run(() => backups.ReadSchemas());
         Polling.Until(() => Store.Stalled == 1);
         backups.Write([new([1], value)]);
         Store.Heal();
