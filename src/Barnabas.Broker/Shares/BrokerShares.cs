@@ -92,6 +92,7 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
                     Image = () => broker.Metadata.Image,
                     Config = broker.Config.Groups.Coordinator.Share,
                     GetMaxStateBytes = image => broker.Live.GetLogConfig(image, SharePartitionKey.StateTopic).MaxMessageBytes,
+                    AllowsUncleanElection = topic => broker.Live.AllowsUncleanElection(broker.Metadata.Image, topic),
                     SessionSlots = SessionSlots,
                     SendState = dependencies.State.Send,
                     WriteDeadLetters = new DeadLetterWriter(broker, dependencies, () => _isStopped).Write,

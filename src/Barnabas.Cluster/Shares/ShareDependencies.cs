@@ -39,6 +39,9 @@ public sealed record ShareDependencies
     /// <summary>Returns the maximum size of a batch in the state topic.</summary>
     public required Func<MetadataImage, int> GetMaxStateBytes { get; init; }
 
+    /// <summary>Returns the effective <c>unclean.leader.election.enable</c> of a topic.</summary>
+    public required Func<string, bool> AllowsUncleanElection { get; init; }
+
     public required ShareSessionSlots SessionSlots { get; init; }
 
     public required ShareStateSender SendState { get; init; }

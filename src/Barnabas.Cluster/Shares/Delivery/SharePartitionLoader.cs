@@ -128,10 +128,12 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     private long FindSuccessorStart(LeaderTerm term, int epoch)
     {
         // A reassignment starts the next epoch without an election, and Kafka and earlier versions keep storing the previous epoch then.
-        // Only a gap proves a restart or another leader.
+        // Only a gap proves a restart or another leader. An unclean election leaves a gap too, for the epoch without a leader, unless it
+        // is automatic. If it can be, every epoch counts as an election, because a repeated delivery is better than a skipped record.
+        var maxStep = group.Shard.Dependencies.AllowsUncleanElection(partition.Replica.Partition.Topic) ? 0 : 1;
         foreach (var entry in partition.Replica.View.Epochs.Entries)
         {
-            if (entry.Epoch > epoch + 1)
+            if (entry.Epoch > epoch + maxStep)
             {
                 return Math.Min(entry.StartOffset, term.StartOffset);
             }

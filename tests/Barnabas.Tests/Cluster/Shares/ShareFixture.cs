@@ -83,6 +83,8 @@ internal sealed class ShareFixture : IDisposable
 
     public List<string> Reports { get; } = [];
 
+    public bool AllowsUncleanElection { get; set; }
+
     public bool HasValidSession { get; set; } = true;
 
     /// <summary>The topic that no member may read, or null.</summary>
@@ -231,6 +233,7 @@ internal sealed class ShareFixture : IDisposable
             Image = () => _image,
             Config = new ShareGroupConfig(),
             GetMaxStateBytes = _ => StateLog.State.Config.MaxMessageBytes,
+            AllowsUncleanElection = _ => AllowsUncleanElection,
             SessionSlots = new ShareSessionSlots(maxSessions),
             SendState = (request, done) =>
             {

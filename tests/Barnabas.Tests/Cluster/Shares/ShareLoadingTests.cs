@@ -57,12 +57,13 @@ public sealed class ShareLoadingTests
         Assert.Single(share.Reports);
     }
 
-    [Fact]
-    public void State_of_lost_records_is_discarded_after_further_elections()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void State_of_lost_records_is_discarded_after_further_elections(bool isAutomatic)
     {
-        using var share = new ShareFixture();
+        using var share = new ShareFixture { AllowsUncleanElection = isAutomatic };
         Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
-        share.ChangeLeader(share.Topic, isLeader: true);
+        share.ChangeLeader(share.Topic, isLeader: true, epochs: isAutomatic ? 1 : 2);
         share.Append(16);
         share.ChangeLeader(share.Topic, isLeader: true);
         Assert.Equal("4-19#1", share.Fetch("a").Result);
@@ -282,10 +283,10 @@ public sealed class ShareLoadingTests
 
     // With the second epoch change, the log's epochs have a gap, as they have after a restart.
     [Theory]
-    [InlineData(1), InlineData(2)]
-    public void State_that_one_leader_stored_over_several_epochs_is_kept_by_the_next_leader(int changes)
+    [InlineData(1, false), InlineData(2, false), InlineData(2, true)]
+    public void State_that_one_leader_stored_over_several_epochs_is_kept_by_the_next_leader(int changes, bool allowsUncleanElection)
     {
-        using var share = new ShareFixture();
+        using var share = new ShareFixture { AllowsUncleanElection = allowsUncleanElection };
         share.Fetch("a");
         for (var i = 0; i < changes; i++)
         {
