@@ -92,7 +92,7 @@ internal sealed class Mirror
     {
         _access = access;
         _source = new SourceCluster(access, _sourceLoop, $"barnabas-mirror-{_config.Name}", _local.NodeId);
-        _fetchers = new MirrorFetchers(_source, _local.Loop, _config);
+        _fetchers = new MirrorFetchers(_source, _local.Loop, _config, message => _local.Broker.Log.Warn("mirror", message));
         _reloadTimer.Set(access.Problem is null ? ReloadMs : RetryMs);
     }
 

@@ -125,7 +125,14 @@ internal static class MirrorControlCommands
                 Console.Error.WriteLine(
                     $"deleted mirror {mirror}" + (detaches ? $", and detached {Wording.Count(topics.Count, "topic")}" : "")
                 );
-                if (!detaches && topics.Count > 0)
+                if (detaches && topics.Count > 0)
+                {
+                    Console.Error.WriteLine(
+                        "Note: Kafka and version 0.2.0 can discard the records of producers that used this cluster before the mirror. "
+                            + "Before they lead these topics, restart those producers, with new transactional IDs if they have any."
+                    );
+                }
+                else if (topics.Count > 0)
                 {
                     Console.Error.WriteLine(
                         "Note: the topics keep their mirror keys for a failback. To end a migration, repeat this "

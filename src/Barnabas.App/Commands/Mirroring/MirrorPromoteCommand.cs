@@ -152,6 +152,9 @@ internal static class MirrorPromoteCommand
                 "This cluster lacks the last known lag, and all records that the source accepted after the last contact."
             );
             Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
+            Console.Error.WriteLine(
+                "A group without mirrored offsets starts at its reset position, and can skip records. Check with 'barnabas group lag'."
+            );
             if (promotion.IsSourceAlive(before))
             {
                 Console.Error.WriteLine(

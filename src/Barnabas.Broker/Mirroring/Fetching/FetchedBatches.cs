@@ -12,6 +12,9 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
     /// <summary>Whether the bytes have exactly one complete batch, so that no later batch confirms its base offset.</summary>
     public bool IsSingle { get; private init; }
 
+    /// <summary>The first and last offset of the first gap before or between the batches, or null.</summary>
+    public (long First, long Last)? FirstGap { get; private init; }
+
     /// <summary>
     /// Reads the headers of batches that should start at <paramref name="offset"/>. The append validates the contents. If the last of
     /// several batches follows a gap, it is left to the next fetch, which returns it together with the later batches.
@@ -30,7 +33,10 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
                 header,
                 batches.HasRemovedRecords || followsGap || header.RecordCount <= header.LastOffsetDelta,
                 false
-            );
+            )
+            {
+                FirstGap = batches.FirstGap ?? (followsGap ? (offset, header.BaseOffset - 1) : null),
+            };
             offset = header.NextOffset;
         }
 

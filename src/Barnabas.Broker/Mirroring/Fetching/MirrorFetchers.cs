@@ -18,7 +18,8 @@ internal sealed record MirrorAssignment(Replica Replica, int LeaderEpoch, Uuid S
 /// <param name="source">The source cluster.</param>
 /// <param name="background">A loop that may block.</param>
 /// <param name="config">The mirror's initial settings.</param>
-internal sealed class MirrorFetchers(SourceCluster source, Loop background, MirrorConfig config)
+/// <param name="warn">Logs a warning.</param>
+internal sealed class MirrorFetchers(SourceCluster source, Loop background, MirrorConfig config, Action<string> warn)
 {
     /// <summary>A round trip of 100 ms must carry 10 MB. The maximum leaves space for headers in a pooled buffer of 16 MiB.</summary>
     public const int MaxResponseBytes = 15 << 20;
@@ -56,6 +57,9 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
 
     /// <summary>The size limit of a fetch response. The source exceeds it only for a single batch.</summary>
     public int ResponseBytes => (int)Math.Clamp(Config.MaxBytesPerSecond / 8, 1, NetworkBytes);
+
+    /// <summary>Logs a warning.</summary>
+    public void Warn(string message) => warn(message);
 
     /// <summary>Replaces the settings and the set of partitions.</summary>
     public void Assign(MirrorConfig latest, IReadOnlyList<MirrorAssignment> assignments) =>

@@ -71,7 +71,8 @@ internal sealed class MirroredPartition : ISessionPartition
         _confirmedEpoch = -1,
         _errorCount,
         _mismatchCount;
-    private bool _isBusy;
+    private bool _isBusy,
+        _hasReportedGap;
 
     public MirroredPartition(MirrorAssignment assignment, MirrorFetchers owner)
     {
@@ -413,6 +414,7 @@ internal sealed class MirroredPartition : ISessionPartition
             {
                 _lastEpoch = last.PartitionLeaderEpoch;
                 Progress.OnAppended(_appending.Length, last.MaxTimestamp);
+                ReportUnexpectedGap();
             }
 
             OnUnchanged();
@@ -425,6 +427,19 @@ internal sealed class MirroredPartition : ISessionPartition
         }
 
         fetcher.OnAppendDone();
+    }
+
+    // A topic that was compacted earlier has many valid gaps, so a gap stops nothing, and only the first one is reported.
+    private void ReportUnexpectedGap()
+    {
+        if (!_hasReportedGap && !IsCompacted && _appending.FirstGap is var (first, last))
+        {
+            _hasReportedGap = true;
+            _owner.Warn(
+                $"The source of the mirror '{_owner.Config.Name}' did not send the offsets {first} to {last} of {_replica.Partition}. "
+                    + "Unless the topic was compacted earlier, the source's log is corrupt. In that case, repair it and resync the topic."
+            );
+        }
     }
 
     private void ContinueIfReplicated()

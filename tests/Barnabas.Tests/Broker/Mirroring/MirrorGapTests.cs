@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
@@ -85,6 +86,19 @@ public sealed class MirrorGapTests : MirrorSites
 
         await West.MirrorAsync(East, SmallResponses);
         Assert.Equal(East.ReadBatches(), West.ReadBatches());
+    }
+
+    [Fact]
+    public async Task Gap_in_a_topic_that_is_not_compacted_is_reported()
+    {
+        using var log = new MemoryStream();
+        await using var target = await StartAsync(log: log);
+        await East.CreateTopicAsync("cleanup.policy=compact segment.ms=2500 min.cleanable.dirty.ratio=0");
+        East.Write("a=0", "b=1", "b=2", "c=3");
+        Polling.Until(() => East.CountRecords() == 3);
+        await East.SetTopicAsync("cleanup.policy=delete");
+        await target.MirrorAsync(East);
+        Polling.Until(() => Encoding.UTF8.GetString(log.GetBuffer()).Contains("the offsets 1 to 1 of t-0", StringComparison.Ordinal));
     }
 
     private static string Pad(string key, int bytes) => $"{key}={new string('v', bytes)}";

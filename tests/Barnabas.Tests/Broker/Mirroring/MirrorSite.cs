@@ -28,10 +28,10 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     public Admin Admin { get; } = new(new AdminOptions { BootstrapServers = nodes.BootstrapServers, RetryBackoffMs = 10 });
 
     /// <summary>Starts a cluster with settings of the form <c>KEY=VALUE</c>, separated by spaces.</summary>
-    public static async Task<MirrorSite> StartAsync(string settings = "", int count = 1)
+    public static async Task<MirrorSite> StartAsync(string settings = "", int count = 1, Stream? log = null)
     {
         var config = Parse($"offsets.topic.num.partitions=1 group.initial.rebalance.delay.ms=0 log.cleaner.backoff.ms=20 {settings}");
-        return new(await EmbeddedCluster.StartAsync(count, new() { Config = config! }), count);
+        return new(await EmbeddedCluster.StartAsync(count, new() { Config = config!, LogOutput = log }), count);
     }
 
     /// <summary>Parses <c>KEY=VALUE</c> pairs that are separated by spaces. A key without an equals sign has the value null.</summary>

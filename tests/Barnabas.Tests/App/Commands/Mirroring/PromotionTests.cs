@@ -47,6 +47,7 @@ public sealed class PromotionTests : MirroredClusters
 
         await East.Nodes.KillAsync(1);
         await AssertWaitsAsync(TimeSpan.Zero, "If the source is lost, add --force");
+        await West.AssertAsync("mirror promote dr --force", "A group without mirrored offsets");
         var rows = await West.QueryAsync("mirror promote dr --force --execute");
         Assert.Equal(
             ["promoted 1", "promoted 0"],
@@ -71,7 +72,7 @@ public sealed class PromotionTests : MirroredClusters
         await West.AssertAsync($"mirror promote dr {Now}");
         await West.AssertAsync("config unset topic orders barnabas.mirror.name", "barnabas mirror delete dr --detach", code: 1);
         await West.AssertAsync("mirror delete dr --execute");
-        await West.AssertAsync("mirror delete dr --detach --execute", "detached 1 topic");
+        Assert.Contains("restart those producers", await West.AssertAsync("mirror delete dr --detach --execute", "detached 1 topic"));
         await OperatedCluster.UntilAsync(async () =>
             !(await West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders"))).Any(entry => entry.Name.Contains("mirror"))
         );
