@@ -118,6 +118,26 @@ public sealed class PublicationTests
         Assert.Empty(resumed.Run().Concat(resumed.Warnings));
     }
 
+    [Theory]
+    [InlineData("CREATE TABLE b PARTITION OF t DEFAULT; INSERT INTO t VALUES (2); DROP TABLE b")]
+    [InlineData("ALTER TABLE t DETACH PARTITION a; INSERT INTO a VALUES (1); ALTER TABLE t ATTACH PARTITION a FOR VALUES IN (1)")]
+    [InlineData("INSERT INTO t VALUES (1); ALTER TABLE t DETACH PARTITION a; TRUNCATE a; ALTER TABLE t ATTACH PARTITION a DEFAULT")]
+    public async Task Partition_that_comes_and_goes_between_two_listings_causes_one_snapshot(string sql)
+    {
+        using var database = new TestDatabase(
+            "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t FOR VALUES IN (1)"
+        );
+        await using var first = await database.StartAsync();
+        first.Run(sql);
+        await first.DisposeAsync();
+
+        await using var second = await TestStream.StartAsync(database, first.Checkpoint);
+        await second.ListAsync();
+        await second.ListAsync();
+        Assert.Equal(["Snapshot t"], second.Run());
+        Assert.DoesNotContain(second.Checkpoint.State.Keys, key => key.Contains("streamed"));
+    }
+
     [Fact]
     public async Task Renamed_enum_value_causes_one_snapshot_of_each_table_that_publishes_the_type()
     {

@@ -107,7 +107,9 @@ internal sealed class PostgreSqlSession : ISourceSession
         await (roots?.StartAsync(_checkpoint, sink, cancellationToken) ?? Task.CompletedTask);
         var relations = new RelationCache(_connection, _scope, _known, roots) { NeedsDefaults = _settings.Output.HasSchemas };
         await RunDecodingAsync(
-            new ChangeStream(_wal, relations, _known, _consequences, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken)
+            new ChangeStream(_wal, relations, _known, _partitions, _consequences, _scope.Names, sink, _warnings, _start).RunAsync(
+                cancellationToken
+            )
         );
     }
 
@@ -116,6 +118,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken)
     {
         var publication = new Publication(_connection, _settings, _scope);
+        await _partitions.BeginListingAsync(cancellationToken);
         List<CatalogTable> tables = await publication.UpdateAsync(_warnings.Warn, cancellationToken);
         Errors = publication.Errors;
         await _outboxes.VerifyAsync(tables, cancellationToken);

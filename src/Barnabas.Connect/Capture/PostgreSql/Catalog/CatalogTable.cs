@@ -52,6 +52,9 @@ internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool 
 
     /// <summary>False only if the partition and each level above it were created as partitions, so that it never had other rows.</summary>
     public bool MayBeAttached { get; init; }
+
+    /// <summary>The transactions that attached the partition and each level above it.</summary>
+    public string Attachment { get; init; } = "";
 }
 
 /// <summary>What the system catalogs say about a table. Immutable.</summary>

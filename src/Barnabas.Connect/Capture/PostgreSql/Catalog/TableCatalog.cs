@@ -161,10 +161,11 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
 
     private static string WithPartitions(string oids) =>
         $"""
-            WITH RECURSIVE tree (root, oid) AS (
-                SELECT oid, oid FROM unnest({oids}) oid
+            WITH RECURSIVE tree (root, oid, path) AS (
+                SELECT oid, oid, ARRAY[]::oid[] FROM unnest({oids}) oid
                 UNION ALL
-                SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+                SELECT root, inhrelid, path || inhrelid
+                FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
                 WHERE c.relispartition)
             """;
 
@@ -303,7 +304,9 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                     EXISTS (SELECT FROM pg_partition_ancestors(c.oid) level (oid) WHERE level.oid <> root AND NOT EXISTS (
                         SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
                         WHERE attrelid = level.oid AND a.attnum > 0 AND NOT a.attisdropped AND s.attnum = -1
-                            AND a.xmin = s.xmin AND a.cmin = s.cmin))
+                            AND a.xmin = s.xmin AND a.cmin = s.cmin)),
+                    (SELECT string_agg(d.xmin::text, ' ' ORDER BY d.objid) FROM pg_depend d
+                        WHERE d.classid = c.tableoid AND d.objid = ANY (path) AND d.refclassid = c.tableoid AND d.deptype = 'a')
                 FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
                 WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
                 """,
@@ -316,6 +319,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                 Oid = ParseOid(row[5]),
                 FileNode = row[6],
                 MayBeAttached = row[7] == "t",
+                Attachment = row[8],
             }
         );
         List<CatalogTable> result = tables.ConvertAll(row => new CatalogTable(

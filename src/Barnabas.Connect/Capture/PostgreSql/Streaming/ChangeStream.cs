@@ -11,6 +11,7 @@ internal sealed class ChangeStream(
     WalConnection wal,
     RelationCache relations,
     KnownTables known,
+    KnownPartitions partitions,
     ConcurrentQueue<List<Action<IChangeSink>>> consequences,
     KnownNames names,
     IChangeSink sink,
@@ -30,6 +31,9 @@ internal sealed class ChangeStream(
     private LsnPosition _position = start;
     private LastCommit _commit = start.Last!;
     private bool _isInTransaction;
+
+    // The table of the preceding message if that was a Relation message, and otherwise 0.
+    private uint _described;
 
     /// <summary>Delivers transactions until a failure or a cancellation.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -70,6 +74,7 @@ internal sealed class ChangeStream(
         var reader = new MessageReader(wal.Message);
         char tag = reader.ReadTag();
         _change.Lsn = wal.MessageLsn;
+        (uint described, _described) = (_described, 0);
         switch (tag)
         {
             case 'B' when !_isInTransaction:
@@ -80,7 +85,19 @@ internal sealed class ChangeStream(
                 relations.Begin(wal.MessageLsn);
                 return BeginAsync(commitLsn);
             case 'I' or 'U' or 'D' when _isInTransaction:
-                return relations.GetChanged(reader.ReadUInt32()) is { } relation ? WriteRowAsync(tag, relation, ref reader) : default;
+                uint oid = reader.ReadUInt32();
+                if (relations.GetChanged(oid) is not { } relation)
+                {
+                    return default;
+                }
+
+                // The server describes a partition directly before its first change, which it sends with the OID of the table.
+                if (described != 0 && described != oid)
+                {
+                    partitions.Observe(oid, described, _change.TransactionId ?? 0, wal.MessageLsn, sink);
+                }
+
+                return WriteRowAsync(tag, relation, ref reader);
             case 'T' when _isInTransaction:
                 return TruncateAsync(ReadTruncatedTables(ref reader));
             case 'C' when _isInTransaction:
@@ -130,7 +147,7 @@ internal sealed class ChangeStream(
 
     private async ValueTask DescribeAsync(Task<uint> description)
     {
-        uint oid = await description;
+        uint oid = _described = await description;
         if (relations.Get(oid) is null)
         {
             known.MarkIncomplete(oid, sink);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
@@ -9,15 +10,26 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>
 /// Stores the partitions of each table with the position. PostgreSQL publishes nothing when a partition is attached, detached, dropped or
-/// truncated, so the capture compares listings. Owned by the calls that list tables.
+/// truncated, so the capture compares listings. Owned by the calls that list tables; the stream calls <see cref="Observe"/>.
 /// </summary>
-/// <remarks>The key of an entry has the OIDs of the table and the partition. Its value is the partition's file node.</remarks>
+/// <remarks>
+/// The key of an entry has the OIDs of the table and the partition. Its value is the partition's file node. A second entry has its
+/// <see cref="Partition.Attachment"/>.
+/// </remarks>
 internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDictionary<string, byte[]> state, CaptureSettings settings)
 {
     private const string Prefix = "partition/";
+    private const string AttachmentPrefix = "attached-";
 
-    private Dictionary<string, byte[]> _entries = state
-        .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal))
+    private readonly StreamedPartitions _streamed = new(connection, state);
+
+    // The end of the WAL when a listing first lacked a partition. The snapshot of that listing covers the earlier changes.
+    private readonly ConcurrentDictionary<string, ulong> _removalLsns = [];
+    private List<string> _visible = [];
+    private volatile Dictionary<string, byte[]> _entries = state
+        .Where(entry =>
+            entry.Key.StartsWith(Prefix, StringComparison.Ordinal) || entry.Key.StartsWith(AttachmentPrefix, StringComparison.Ordinal)
+        )
         .ToDictionary();
 
     /// <summary>Returns the entries of tables. A partitioned table has one for itself, because it may have no partition.</summary>
@@ -26,17 +38,44 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             .Where(table => table.IsPartitioned)
             .SelectMany(table =>
                 table
-                    .Partitions.Select(partition =>
-                        KeyValuePair.Create(GetKey(table, partition), Encoding.ASCII.GetBytes(partition.FileNode))
+                    .Partitions.SelectMany(partition =>
+                        new[]
+                        {
+                            KeyValuePair.Create(GetKey(table, partition), Encoding.ASCII.GetBytes(partition.FileNode)),
+                            KeyValuePair.Create(AttachmentPrefix + GetKey(table, partition), Encoding.ASCII.GetBytes(partition.Attachment)),
+                        }
                     )
                     .Append(new(GetKey(table), "0"u8.ToArray()))
             );
+
+    /// <summary>Notes that a change of a table has come from one of its partitions.</summary>
+    public void Observe(uint table, uint partition, long transactionId, ulong lsn, IChangeSink sink)
+    {
+        string key = GetKey(table, partition);
+        if (!_entries.ContainsKey(key) && lsn >= _removalLsns.GetValueOrDefault(key))
+        {
+            _streamed.Add(key, transactionId, sink);
+        }
+    }
+
+    /// <summary>Selects the observed partitions that the next listing must contain. Call it before that listing is read.</summary>
+    public async Task BeginListingAsync(CancellationToken cancellationToken) =>
+        _visible = await _streamed.ListVisibleAsync(cancellationToken);
 
     /// <summary>Compares a listing with the previous one, and returns the consequences.</summary>
     public async Task<List<Action<IChangeSink>>> CompareAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
     {
         Dictionary<string, byte[]> current = new(CreateEntries(tables));
-        string[] removed = [.. _entries.Keys.Where(key => !current.ContainsKey(key))];
+        string[] removed = [.. _entries.Keys.Union(_visible.Select(_streamed.Take)).Where(key => !current.ContainsKey(key))];
+        if (removed.Length > 0)
+        {
+            ulong lsn = ulong.Parse(
+                await connection.QueryValueAsync("SELECT pg_current_wal_lsn() - '0/0'", cancellationToken),
+                provider: null
+            );
+            Array.ForEach(removed, key => _removalLsns[key] = lsn);
+        }
+
         List<Action<IChangeSink>> actions = [];
         foreach (CatalogTable table in tables.Where(table => _entries.ContainsKey(GetKey(table))))
         {
@@ -50,11 +89,16 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             {
                 Request(SnapshotCause.RowsChanged, $"Partition {attached.Name} was attached to {table.Name} and may have had rows");
             }
-            else if (removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal)))
+            else if (
+                removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal))
+                || table.Partitions.Any(partition => IsReattached(table, partition))
+            )
             {
                 Request(SnapshotCause.RowsRemoved, $"A partition of {table.Name} was dropped or detached");
             }
-            else if (table.Partitions.FirstOrDefault(partition => IsRewritten(table, partition)) is { } rewritten)
+            else if (
+                table.Partitions.FirstOrDefault(partition => HasChanged(GetKey(table, partition), partition.FileNode)) is { } rewritten
+            )
             {
                 // VACUUM FULL and a truncation of the whole table look the same, and need no snapshot.
                 actions.Add(sink =>
@@ -67,7 +111,7 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             }
         }
 
-        actions.AddRange(removed.Select(key => (Action<IChangeSink>)(sink => sink.SetState(key, null))));
+        actions.AddRange(removed.Concat(_visible).Select(key => (Action<IChangeSink>)(sink => sink.SetState(key, null))));
         actions.AddRange(
             current
                 .Where(entry => !entry.Value.AsSpan().SequenceEqual(_entries.GetValueOrDefault(entry.Key)))
@@ -77,15 +121,20 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
         return actions;
     }
 
-    private static string GetKey(CatalogTable table, Partition? partition = null) => $"{Prefix}{table.Oid}/{partition?.Oid}";
+    private static string GetKey(CatalogTable table, Partition? partition = null) => GetKey(table.Oid, partition?.Oid);
 
-    private bool IsRewritten(CatalogTable table, Partition partition) =>
-        _entries.TryGetValue(GetKey(table, partition), out byte[]? fileNode) && !Ascii.Equals(fileNode, partition.FileNode);
+    private static string GetKey(uint table, uint? partition) => $"{Prefix}{table}/{partition}";
+
+    private bool HasChanged(string key, string value) => _entries.TryGetValue(key, out byte[]? stored) && !Ascii.Equals(stored, value);
+
+    private bool IsReattached(CatalogTable table, Partition partition) =>
+        HasChanged(AttachmentPrefix + GetKey(table, partition), partition.Attachment);
 
     /// <summary>Tools such as pg_partman routinely attach empty tables, which need no snapshot.</summary>
     private async Task<Partition?> FindAttachedAsync(CatalogTable table, CancellationToken cancellationToken)
     {
-        foreach (Partition partition in table.Partitions.Where(item => item.MayBeAttached && !_entries.ContainsKey(GetKey(table, item))))
+        bool IsNew(Partition partition) => !_entries.ContainsKey(GetKey(table, partition)) || IsReattached(table, partition);
+        foreach (Partition partition in table.Partitions.Where(item => item.MayBeAttached && IsNew(item)))
         {
             try
             {
