@@ -3,6 +3,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Tests.Databases;
 using Barnabas.Connect.Tests.Output;
 using Barnabas.Connect.Tests.Pipeline;
@@ -16,6 +17,7 @@ namespace Barnabas.Connect.Tests.Takeover;
 public sealed class FirstRunTests : IAsyncDisposable
 {
     private const string Table = "CREATE TABLE t (id bigint PRIMARY KEY, paid boolean);",
+        Outbox = "CREATE TABLE box (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text);",
         Typed = "key.encoding=json-with-schema",
         Row = "{'after':{'id':1,'paid':null},'source':{},'op':'c'}",
         Key = "{'schema':{'type':'struct','fields':[{'type':'int64','optional':false,'doc':'order id','field':'id'}]},'payload':{'id':1}}";
@@ -77,10 +79,64 @@ public sealed class FirstRunTests : IAsyncDisposable
 
         Configure(Typed);
         await _capture.ResetAsync("now");
+        var error = Assert.Single(await _capture.CheckAsync(), finding => finding.IsError).Problem;
+        Assert.Contains(error, await _capture.FailAsync());
+        Configure($"{Typed} accepted.risks=values-{Topic}");
         await _capture.StartAsync();
         await _capture.SyncAsync("UPDATE t SET paid = 0");
         Assert.Equal([true, true], (await _capture.ReadAsync("t")).Select(record => record.Key!.Contains("doc")));
         Assert.Contains("paid is boolean", _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Rerouted_table_keeps_the_keys_of_another_capture()
+    {
+        await CreateAsync($"{Typed} topics.regex=.*[.]t topics.replacement=trial");
+        await SendAsync(Key, Row, header: RecordBuffer.SequenceHeader);
+        await _capture.StartAsync();
+        await _capture.StopAsync();
+
+        Configure(Typed);
+        await _capture.Launch().UntilStreaming();
+        _capture.Query("INSERT INTO t VALUES (1, 1)");
+        var records = await RawRecord.UntilAsync(_capture.Rig, _capture.Instance, Topic, 2);
+        Assert.Equal(records[0].Key, records[1].Key);
+    }
+
+    [Fact]
+    public async Task Takeover_without_an_existing_topic_causes_a_warning()
+    {
+        await CreateAsync("topics.regex=(.*) topics.replacement=typo.$1");
+        Assert.Contains(await _capture.CheckAsync(), finding => finding.Problem.Contains($"but {Topic} does"));
+
+        await _capture.Rig.Admin.Topics.DeleteAsync(Topic);
+        await _capture.ResetAsync("now");
+        await _capture.Launch().UntilStreaming();
+        Assert.Contains("none of the capture's topics exists", _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Registry_of_another_cluster_causes_a_warning()
+    {
+        const string Warning = "but the brokers belong to";
+        await using var other = await PipelineRig.StartAsync();
+        await CreateAsync($"key.encoding=avro registry.url={other.Broker.StartSchemaRegistry()}");
+        Assert.False(Assert.Single(await _capture.CheckAsync(), finding => finding.Problem.Contains(Warning)).IsError);
+
+        _capture.Query("INSERT INTO t VALUES (1, 1)");
+        await RawRecord.UntilAsync(_capture.Rig, _capture.Launch(), Topic, 1);
+        Assert.Contains(Warning, _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Check_reports_a_name_that_the_registry_rejects_in_a_new_subject()
+    {
+        await CreateAsync("", setup: "CREATE TABLE t (id int PRIMARY KEY, `unit price` int);");
+        Configure($"value.encoding=avro field.name.adjustment.mode=none registry.url={_capture.Rig.Broker.StartSchemaRegistry()}");
+        Assert.Matches(
+            "unit price.*field.name.adjustment.mode",
+            Assert.Single(await _capture.CheckAsync(), finding => finding.IsError).Problem
+        );
     }
 
     [Fact]
@@ -178,18 +234,25 @@ public sealed class FirstRunTests : IAsyncDisposable
     [Fact]
     public async Task Outbox_keys_of_another_encoding_are_an_error_once_the_capture_has_a_predecessor()
     {
-        await CreateAsync(
-            "outbox.tables=.*box",
-            setup: "CREATE TABLE box (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text);"
-        );
-        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _capture.Rig.Bootstrap });
-        await producer.SendAsync(new ProduceRecord<string, string>("outbox.event.order", "k1", "{\"a\":1}") { Headers = [new("id", [1])] });
+        await CreateAsync("outbox.tables=.*box", setup: Outbox);
+        await SendAsync("k1", "{'a':1}", "outbox.event.order", header: "id");
         Assert.Contains(await _capture.CheckAsync(), finding => !finding.IsError && finding.Problem.Contains("keys-outbox.event.order"));
 
         await _capture.ResetAsync("now");
         var error = await _capture.FailAsync();
         Assert.Contains("they have the encoding string, but key.encoding is json", error);
         Assert.Contains("only existing values are objects", error);
+    }
+
+    [Fact]
+    public async Task Outbox_is_compared_after_a_trial_run()
+    {
+        await CreateAsync("outbox.tables=.*box", setup: Outbox);
+        await _capture.StartAsync();
+        await _capture.StopAsync();
+        await SendAsync("k1", "{'a':1}", "outbox.event.order", header: "id");
+        await _capture.ResetAsync("now");
+        Assert.Contains(await _capture.CheckAsync(), finding => finding.Problem.Contains("keys-outbox.event.order"));
     }
 
     [Fact]
@@ -243,12 +306,14 @@ public sealed class FirstRunTests : IAsyncDisposable
     private void Configure(string lines) =>
         _capture.Settings = _capture.Settings.WithOutput($"skipped.operations=t {lines}") with { Snapshot = SnapshotMode.Once };
 
-    private async Task SendAsync(string key, string? value, string? topic = null, int count = 1)
+    private async Task SendAsync(string key, string? value, string? topic = null, int count = 1, string header = "other")
     {
         await using var producer = new Producer<byte[], string?>(new ProducerOptions { BootstrapServers = _capture.Rig.Bootstrap });
         var bytes = Encoding.UTF8.GetBytes(key.Replace('\'', '"'));
-        await Task.WhenAll(
-            Enumerable.Range(0, count).Select(_ => producer.SendAsync(topic ?? Topic, bytes, value?.Replace('\'', '"')).AsTask())
-        );
+        var record = new ProduceRecord<byte[], string?>(topic ?? Topic, bytes, value?.Replace('\'', '"'))
+        {
+            Headers = [new(header, [.. "1"u8])],
+        };
+        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => producer.SendAsync(record).AsTask()));
     }
 }

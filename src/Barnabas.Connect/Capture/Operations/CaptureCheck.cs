@@ -139,7 +139,8 @@ internal sealed class CaptureCheck(CaptureSettings settings)
         try
         {
             var inherited = new InheritedKeys(takeover.Keys, settings.Output.KeyEncoding);
-            Findings.AddRange(await new EncodingCheck(settings, control, state, inherited).RunAsync(Routes, Topics, cancellationToken));
+            var encodings = await new EncodingCheck(settings, control, state, inherited).RunAsync(Routes, Topics, cancellationToken);
+            Findings.AddRange(encodings.Except(takeover.Findings));
             Findings.AddRange(await control.CheckTailsAsync(state, settings, new ChangeEncoder(settings), cancellationToken));
         }
         catch (ConnectException invalidRouting)

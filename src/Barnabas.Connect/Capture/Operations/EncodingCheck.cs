@@ -48,7 +48,7 @@ internal sealed class EncodingCheck(CaptureSettings settings, CaptureControl con
 
         if (settings.Output.Registry is { } options)
         {
-            using var registrar = new SchemaRegistrar(options, new SchemaLedger(state, null), Warn);
+            using var registrar = new SchemaRegistrar(options, control.Admin, new SchemaLedger(state, null), Warn);
             if (await TryAsync(() => registrar.ProbeAsync(cancellationToken)))
             {
                 foreach (

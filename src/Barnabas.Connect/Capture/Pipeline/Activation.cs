@@ -93,7 +93,7 @@ internal sealed class Activation
         if (!_isChecked)
         {
             var checkedSource = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
-            var objects = await CheckSettingsAsync(checkedSource, state, cancellationToken);
+            await CheckSettingsAsync(checkedSource, state, cancellationToken);
             await TakeOverAsync(checkedSource, state, cancellationToken);
             var isRepaired = await new TopicRepair(this).RunAsync(state, cancellationToken);
             _isChecked = true;
@@ -125,7 +125,7 @@ internal sealed class Activation
         WriteSettings();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var schemas = Settings.Output.Registry is { } registry
-            ? new SchemaRegistrar(registry, new SchemaLedger(state, Writer), Log.Warning)
+            ? new SchemaRegistrar(registry, Admin, new SchemaLedger(state, Writer), Log.Warning)
             : null;
         var session = new CaptureSession(this, source, schemas, state, stored, checkpoint.Position, ending) { CommitAt = _commitAt };
         try
@@ -153,12 +153,7 @@ internal sealed class Activation
 
     private void WriteSettings() => Writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateEntry(Settings)));
 
-    /// <summary>Returns the objects of the database, with which it has checked the filter.</summary>
-    private async Task<IReadOnlyList<CatalogObject>> CheckSettingsAsync(
-        ISource source,
-        StoredState state,
-        CancellationToken cancellationToken
-    )
+    private async Task CheckSettingsAsync(ISource source, StoredState state, CancellationToken cancellationToken)
     {
         var check = new SettingsCheck(Settings, state);
         List<Finding> findings = [.. await source.CheckAsync(cancellationToken)];
@@ -174,14 +169,12 @@ internal sealed class Activation
         }
 
         Report(findings, state.HasRun);
-        return objects;
     }
 
     /// <summary>Compares the tables with their topics, and commits the key schemas to keep before any record uses them.</summary>
     private async Task TakeOverAsync(ISource source, StoredState state, CancellationToken cancellationToken)
     {
         var check = new TakeoverCheck(Settings, state, Admin, Clients);
-
         try
         {
             await check.RunAsync(RouteCheck.Run(Settings, await source.DescribeTablesAsync(cancellationToken)).Routes, cancellationToken);

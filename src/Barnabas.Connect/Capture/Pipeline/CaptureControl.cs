@@ -22,7 +22,6 @@ internal sealed record CaptureReport(CaptureStatus Status, int Instances, IReadO
 internal sealed class CaptureControl : IAsyncDisposable
 {
     private readonly KafkaClients _clients;
-    private readonly Admin _admin;
     private readonly TopicCatalog _topics;
 
     public CaptureControl(string name, Action<ClientOptions> configure)
@@ -34,9 +33,11 @@ internal sealed class CaptureControl : IAsyncDisposable
     private CaptureControl(KafkaClients clients)
     {
         _clients = clients;
-        _admin = clients.CreateAdmin();
-        _topics = new TopicCatalog(_admin, clients);
+        Admin = clients.CreateAdmin();
+        _topics = new TopicCatalog(Admin, clients);
     }
+
+    public Admin Admin { get; }
 
     /// <summary>Returns a topic, or null if it does not exist.</summary>
     public async Task<TopicLayout?> FindTopicAsync(string topic, CancellationToken cancellationToken) =>
@@ -47,7 +48,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         await ReadStableAsync(cancellationToken) is { } state
             ? new CaptureReport(
                 state.ReadStatus() ?? new CaptureStatus(),
-                await Election.CountInstancesAsync(_admin, _clients, cancellationToken),
+                await Election.CountInstancesAsync(Admin, _clients, cancellationToken),
                 [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)]
             )
             : null;
@@ -66,15 +67,15 @@ internal sealed class CaptureControl : IAsyncDisposable
     {
         List<Finding> findings = [];
         var log = new ConnectLog(_ => { }, warning => findings.Add(new Finding(false, warning.TrimEnd('.'))));
-        var check = new TailCheck(_admin, _clients, log)
+        var check = new TailCheck(Admin, _clients, log)
         {
-            IsCaptureRunning = state.HasCheckpoint && await Election.CountInstancesAsync(_admin, _clients, cancellationToken) != 0,
+            IsCaptureRunning = state.HasCheckpoint && await Election.CountInstancesAsync(Admin, _clients, cancellationToken) != 0,
         };
         var losses = await check.FindLossesAsync(state, encoder, cancellationToken);
         return [.. findings, .. TopicRepair.Repair(losses, new SnapshotLedger(state.ReadTables(), settings.Snapshot), state)];
     }
 
-    public TakeoverCheck CreateTakeoverCheck(CaptureSettings settings, StoredState state) => new(settings, state, _admin, _clients);
+    public TakeoverCheck CreateTakeoverCheck(CaptureSettings settings, StoredState state) => new(settings, state, Admin, _clients);
 
     /// <summary>Requests new snapshots of tables named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
     public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)
@@ -96,12 +97,12 @@ internal sealed class CaptureControl : IAsyncDisposable
         var repeats = to == "snapshot";
         var position = repeats || to == "now" ? null : source.ParsePosition(to);
         await ThrowIfRunningAsync(cancellationToken);
-        await StateTopic.EnsureAsync(_admin, _clients, cancellationToken);
+        await StateTopic.EnsureAsync(Admin, _clients, cancellationToken);
         await using var election = new Election(_clients);
         await ExcludeInstancesAsync(election, cancellationToken);
         await using var writer = await TransactionWriter.StartAsync(_clients, cancellationToken);
         await using var reader = new StateReader(_clients);
-        var state = new StoredState(await reader.ReadAllAsync(_admin, cancellationToken));
+        var state = new StoredState(await reader.ReadAllAsync(Admin, cancellationToken));
         var previous = state.ReadCheckpoint();
         var tables = new SnapshotLedger(state.ReadTables(), SnapshotMode.Initial);
         var start = await source.ResetAsync(position, GetSourceState(state), cancellationToken);
@@ -109,7 +110,10 @@ internal sealed class CaptureControl : IAsyncDisposable
         // The operator has decided what the topics may lack.
         state.ReadTails().ForEach(tail => StoredState.RemoveTail(writer, tail));
         state.ReadSchemas().ForEach(schema => writer.SetState(schema.Key, null));
-        writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateResetEntry(state)));
+        writer.SetState(
+            StateRecords.SettingsKey,
+            StateRecords.Write(SettingsCheck.CreateResetEntry(state) with { IsRepositioned = !repeats })
+        );
         foreach (var key in state.ReadSourceState().Keys.Except(start.State.Keys))
         {
             writer.SetState(StateRecords.SourcePrefix + key, null);
@@ -141,7 +145,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         await writer.CommitAsync();
 
         // The commit returns before its marker is written. A status request that follows must see the new position.
-        await reader.ReadAllAsync(_admin, cancellationToken);
+        await reader.ReadAllAsync(Admin, cancellationToken);
         return stored.Position;
     }
 
@@ -166,14 +170,14 @@ internal sealed class CaptureControl : IAsyncDisposable
             await ExcludeInstancesAsync(election, cancellationToken);
 
             // A killed instance may have left a transaction open, which would block the consumers of the data topics.
-            await _admin.Transactions.FenceAsync(_clients.GroupId, cancellationToken);
+            await Admin.Transactions.FenceAsync(_clients.GroupId, cancellationToken);
             objects = await source.DeleteAsync(execute, GetSourceState(stored), cancellationToken);
-            await _admin.Topics.DeleteAsync(_clients.StateTopic, cancellationToken);
+            await Admin.Topics.DeleteAsync(_clients.StateTopic, cancellationToken);
         }
 
         try
         {
-            await _admin.Groups.DeleteAsync(_clients.GroupId, cancellationToken);
+            await Admin.Groups.DeleteAsync(_clients.GroupId, cancellationToken);
         }
         catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
         {
@@ -190,7 +194,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         return [.. objects, .. state];
     }
 
-    public ValueTask DisposeAsync() => _admin.DisposeAsync();
+    public ValueTask DisposeAsync() => Admin.DisposeAsync();
 
     private static List<StoredTable> GetCapturedTables(StoredState state) =>
         state.ReadTables().FindAll(table => table.Stage != TableStage.Gone);
@@ -214,7 +218,7 @@ internal sealed class CaptureControl : IAsyncDisposable
     }
 
     private async Task<StoredState?> ReadStableAsync(CancellationToken cancellationToken) =>
-        await StateTopic.ReadStableAsync(_admin, _clients, cancellationToken) is { } entries ? new StoredState(entries) : null;
+        await StateTopic.ReadStableAsync(Admin, _clients, cancellationToken) is { } entries ? new StoredState(entries) : null;
 
     /// <summary>Takes the place of the active instance, so that an instance that starts during a change stands by.</summary>
     private Task ExcludeInstancesAsync(Election election, CancellationToken cancellationToken) =>
@@ -228,7 +232,7 @@ internal sealed class CaptureControl : IAsyncDisposable
 
     private async Task ThrowIfRunningAsync(CancellationToken cancellationToken)
     {
-        if (await Election.CountInstancesAsync(_admin, _clients, cancellationToken) is > 0 and var instances)
+        if (await Election.CountInstancesAsync(Admin, _clients, cancellationToken) is > 0 and var instances)
         {
             throw new ConnectException(
                 $"The capture {_clients.Name} is running ({Plural.Format(instances, "instance")}). Stop every instance "

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Barnabas.Client;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Schemas;
 using Barnabas.Connect.Capture.Formats.Encodings;
@@ -12,9 +13,10 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// Obtains the IDs of Avro schemas. An encoder cannot wait, so it gets a placeholder for a new schema, and encodes the change again after
 /// the registration. Owned by a session's gate.
 /// </summary>
-internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedger ledger, Action<string> warn) : IDisposable
+internal sealed class SchemaRegistrar(SchemaRegistryOptions options, Admin admin, SchemaLedger ledger, Action<string> warn) : IDisposable
 {
     private const int MaxCachedCharacters = 16 << 20;
+    private const int InvalidSchema = 42201;
 
     // Each level of an outbox payload takes up to four levels of its schema.
     private static readonly JsonDocumentOptions Parsing = new() { MaxDepth = 300 };
@@ -29,7 +31,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
     public bool HasPending => _pending.Count > 0;
 
     // Creating the client reads the CA file, whose failure is reported like that of a request.
-    private RegistryClient Client => _client ??= new RegistryClient(options.CreateTransport(warn));
+    private RegistryClient Client => _client ??= CreateClient();
 
     public int GetId(TopicLayout topic, RecordSchema schema)
     {
@@ -80,7 +82,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
         return true;
     }
 
-    /// <summary>Reports what a registration would report about compatibility, and changes nothing.</summary>
+    /// <summary>Reports what a registration would report about validity and compatibility, and changes nothing.</summary>
     /// <inheritdoc cref="RegisterPendingAsync" path="/exception"/>
     public async Task CheckAsync(string topic, RecordSchema schema, CancellationToken cancellationToken)
     {
@@ -90,7 +92,13 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
             return;
         }
 
-        if (await CallAsync(subject, () => FindLatestAsync(subject, cancellationToken)) is not { } latest || IsSame(latest, request))
+        if (await CallAsync(subject, () => FindLatestAsync(subject, cancellationToken)) is not { } latest)
+        {
+            await CallAsync(subject, () => CheckFirstVersionAsync(subject, request, cancellationToken));
+            return;
+        }
+
+        if (IsSame(latest, request))
         {
             return;
         }
@@ -142,7 +150,8 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
                 { Status: 401 } => "authentication failed. Correct registry.username and registry.password, or registry.token",
                 { Status: 403 } => $"{rejection.Message}. Allow the registry's user to describe and write the topic",
                 { Status: 404 } => $"{rejection.Message}. Correct registry.url",
-                { Code: 42201 } => $"{rejection.Message}. Set schema.name.adjustment.mode and field.name.adjustment.mode to avro",
+                { Code: InvalidSchema } => $"{rejection.Message.TrimEnd('.')}. For a column's name, set field.name.adjustment.mode=avro. "
+                    + "For a namespace, set schema.name.adjustment.mode=avro, which gives the keys other schema IDs",
                 _ => rejection.Message,
             };
             throw new ConnectException($"The schema registry rejected a request for the subject {subject}: {reason}.", rejection);
@@ -179,6 +188,30 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
         static string GetNamespace(RegistrySchema version) => $"{(Parse(version) as JsonObject)?["namespace"]}";
         var (existing, written) = (GetNamespace(latest), GetNamespace(new RegistrySchema(schema.AvroText)));
         return existing == written ? "" : $" (the namespace {existing} becomes {written}; check name and schema.name.adjustment.mode)";
+    }
+
+    private RegistryClient CreateClient()
+    {
+        var transport = options.CreateTransport(warn);
+        transport.Check = RegistryIdentity.WarnIfForeign(token => RegistryIdentity.FindClusterIdAsync(admin, token), warn);
+        return new RegistryClient(transport);
+    }
+
+    private async Task<CompatibilityResult?> CheckFirstVersionAsync(
+        string subject,
+        RegistrySchema request,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await Client.CheckAsync(subject, request, normalizes: false, cancellationToken);
+        }
+        catch (RegistryRequestException rejection) when (rejection.Code != InvalidSchema)
+        {
+            // Another registry may check schemas only for an existing subject.
+            return null;
+        }
     }
 
     // The existing keys need not have the subject's latest version.

@@ -21,12 +21,16 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
         MaxRecordsPerPartition = 1024;
 
     private readonly RecordOwners _owners = new(settings);
+    private readonly bool _isRepositioned = state.ReadSettings() is { IsRepositioned: true };
     private readonly Dictionary<(string Topic, bool IsKey, int Id), (string? Text, DeclaredType? Type)> _schemas = [];
 
     public List<Finding> Findings { get; } = [];
 
     /// <summary>The stored key schemas, as the comparison has updated them.</summary>
     public List<InheritedKey> Keys { get; } = state.ReadInheritedKeys();
+
+    // Any other start can be an unattended restart or a failover, which must not fail.
+    private bool CanStop => !state.HasRun || _isRepositioned;
 
     /// <summary>Reads the topics and the registry, and changes neither.</summary>
     /// <inheritdoc cref="SchemaRegistrar.RegisterPendingAsync" path="/exception"/>
@@ -36,21 +40,28 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
         var written = state.ReadDataTopics().ToHashSet();
         var byTopic = routes.Where(route => route.Encoder is not null).ToLookup(route => route.Topic.Name);
         using var registrar = settings.Output.Registry is { } options
-            ? new SchemaRegistrar(options, new SchemaLedger(state, null), Warn)
+            ? new SchemaRegistrar(options, admin, new SchemaLedger(state, null), Warn)
             : null;
-        foreach (var info in (await admin.Topics.ListAsync(cancellationToken)).OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        var existing = await admin.Topics.ListAsync(cancellationToken);
+        if (CanStop && routes.Count > 0 && !existing.Any(topic => byTopic.Contains(topic.Name) || _owners.CanHaveEvents(topic.Name)))
+        {
+            WarnOfMissingTopics(routes, existing.Select(topic => topic.Name).Except(written));
+        }
+
+        foreach (var info in existing.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var hasEvents = !byTopic.Contains(info.Name) && _owners.CanHaveEvents(info.Name);
             var tables = hasEvents ? routes.FindAll(route => route.Outbox is not null) : [.. byTopic[info.Name]];
-            var added = tables.FindAll(route => !known.Contains(route.Table) || (!hasEvents && !written.Contains(info.Name)));
+
+            // The topics of other applications can fit the template of an outbox, so a restart does not read them again.
+            var isNewTopic = !written.Contains(info.Name) && (!hasEvents || _isRepositioned);
+            var added = tables.FindAll(route => isNewTopic || !known.Contains(route.Table));
             var topic = new TopicLayout(info.Name, info.Partitions.Count, IsCompacted: false);
             if (added.Count == 0 || await ReadAsync(topic, tables.Count, registrar, cancellationToken) is not { } records)
             {
                 continue;
             }
 
-            // The state of an earlier release may not list the topics that it has written.
-            added.RemoveAll(route => known.Contains(route.Table) && records.Exists(record => record.Sample.IsFromCapture));
             foreach (var route in added)
             {
                 if (_owners.Select(route, records, isShared: tables.Count > 1) is { Count: > 0 } own)
@@ -66,6 +77,20 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
     }
 
     private void Warn(string problem) => Findings.Add(new Finding(IsError: false, problem));
+
+    /// <summary>Warns if a reset, or a table's topic with another prefix, indicates a predecessor.</summary>
+    private void WarnOfMissingTopics(List<TableRoute> routes, IEnumerable<string> topics)
+    {
+        var tables = routes.Select(route => Router.ReplaceIllegal($"{route.Table}")).ToHashSet();
+        var similar = topics.Where(topic => tables.Contains(string.Join('.', topic.Split('.').TakeLast(2)))).Min(StringComparer.Ordinal);
+        if (_isRepositioned || similar is not null)
+        {
+            Warn(
+                $"none of the capture's topics exists, such as {routes[0].Topic.Name}{(similar is null ? "" : $", but {similar} does")}; "
+                    + "to continue a predecessor's topics, check name, the routing and kafka.bootstrap.servers"
+            );
+        }
+    }
 
     private void Compare(TableRoute route, TopicLayout topic, List<ExistingRecord> records)
     {
@@ -84,8 +109,8 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
         comparison.Warnings.ForEach(warning => Warn($"{route.Table} in the topic {topic.Name}: {warning}"));
 
         // Deleting a capture is a way to start over with other settings. A topic that only fits the template of an outbox can belong to
-        // another application, so it stops only a capture that a reset has set to a predecessor's position.
-        var isTakeover = !state.HasRun && !records[0].Sample.IsFromCapture;
+        // another application, so it stops only a new capture that a reset has set to a predecessor's position.
+        var isTakeover = CanStop && !records[0].Sample.IsFromCapture;
         var stops = isTakeover && (route.Outbox is null || state.ReadCheckpoint() is { SkipsSnapshot: true });
         Report("keys", comparison.KeyDifferences);
         Report("values", comparison.ValueDifferences);

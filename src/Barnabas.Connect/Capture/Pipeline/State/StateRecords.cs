@@ -38,7 +38,12 @@ internal sealed record StoredCheckpoint(string Identity, string Position, long S
 /// <summary>The settings with which the capture last started.</summary>
 /// <param name="Exclusions">The entries of <c>tables.exclude</c>, <c>columns.exclude</c> and the masks. A reset empties the list.</param>
 /// <param name="Format">The format, or null if the capture has been reset but has never run.</param>
-internal sealed record StoredSettings(string[] Exclusions, CaptureFormat? Format = null);
+internal sealed record StoredSettings(string[] Exclusions, CaptureFormat? Format = null)
+{
+    /// <summary>True from a reset without a snapshot until the next start, which may take over from a predecessor.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRepositioned { get; init; }
+}
 
 /// <summary>The last record that the capture has committed to a partition.</summary>
 /// <param name="Topic">The topic.</param>
