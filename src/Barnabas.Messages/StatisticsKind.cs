@@ -23,6 +23,9 @@ public enum StatisticsKind : sbyte
 
     /// <summary>The tiered topics, with the status of the partitions that the broker leads.</summary>
     Tiers,
+
+    /// <summary>The broker's schema registry. Like the brokers' addresses, it needs no permission.</summary>
+    Registry,
 }
 
 /// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>

@@ -24,7 +24,9 @@ internal static class RegistryServer
     {
         var name = WebService.Registry.Name;
         var limits = new RegistryLimits(node.Broker!.Schemas.MemoryBytes);
-        var isLoopback = IPAddress.IsLoopback(((IPEndPoint)socket.LocalEndPoint!).Address);
+        var endPoint = (IPEndPoint)socket.LocalEndPoint!;
+        var isLoopback = IPAddress.IsLoopback(endPoint.Address);
+        node.Broker.Schemas.RegistryPort = endPoint.Port;
         return new(
             socket,
             new(name, CreateApplication, error => log.Error(name, "the web server failed", error))

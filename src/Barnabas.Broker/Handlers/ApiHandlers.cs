@@ -215,7 +215,7 @@ internal static class ApiHandlers
         Broker(node => new DeleteShareGroupOffsetsHandler(node.Groups)),
         Broker(_ => new StreamsGroupTopologyDescriptionUpdateHandler()),
         Both(admin => new UnregisterControllerHandler(admin)),
-        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Mirrors, node.Lookups)),
+        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Mirrors, node.Schemas, node.Lookups)),
         Broker(node => new AppendSchemasHandler(node.Schemas)),
     ];
 

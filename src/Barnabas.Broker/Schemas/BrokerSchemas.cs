@@ -51,6 +51,9 @@ internal sealed class BrokerSchemas : BrokerFeature
     /// <summary>This broker's current metadata.</summary>
     public MetadataImage Image => _broker.Metadata.Image;
 
+    /// <summary>The port on which this broker serves the registry, or 0.</summary>
+    public int RegistryPort { get; set; }
+
     /// <summary>The memory of the process.</summary>
     public long MemoryBytes { get; }
 

@@ -4,6 +4,8 @@ using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Schemas;
+using Barnabas.Messages;
+using Barnabas.Operations.Statistics;
 using Barnabas.Protocol;
 
 namespace Barnabas.App.Commands.Schemas;
@@ -11,13 +13,17 @@ namespace Barnabas.App.Commands.Schemas;
 /// <summary>Finds the registry of a command, and verifies that it belongs to the command's cluster. Used by one caller.</summary>
 internal sealed class RegistryLocator(ClientSettings settings, Action<string> warn)
 {
-    private const int CallTimeoutMs = 10_000,
-        MaxDisconnects = 3;
+    private const int MaxDisconnects = 3;
+
+    // The wait for a cluster or a broker without which the command also works.
+    private static readonly TimeSpan AdvisoryTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether the command reads or writes records. Other commands also work without a cluster.</summary>
     public bool UsesRecords { get; init; }
 
     private bool HasCluster => UsesRecords || settings.Origin != ClientSettings.DefaultOrigin;
+
+    private bool RequiresCluster => UsesRecords || settings.Origin == ConnectionOptions.BrokerOptions[0];
 
     /// <summary>Connects to the chosen URLs, but prefers the cluster's registry to a default.</summary>
     public async Task<(RegistryTransport Transport, string Urls, string Origin)> OpenAsync(
@@ -36,10 +42,10 @@ internal sealed class RegistryLocator(ClientSettings settings, Action<string> wa
                 (var found, check) = await LocateAsync(admin, urls, cancellationToken).ConfigureAwait(false);
                 (urls, origin) = (found, found == urls ? origin : WebService.Registry.ListenKey);
             }
-            catch (Exception e)
-                when (e is BarnabasException or IOException && !UsesRecords && settings.Origin != ConnectionOptions.BrokerOptions[0])
+            catch (Exception e) when (e is BarnabasException or IOException && !RequiresCluster)
             {
                 // The file may have only the registry's credentials. The check warns if the file or the environment names a cluster.
+                check = HasCluster ? RegistryIdentity.WarnIfForeign(_ => Task.FromException<string?>(e), warn) : null;
             }
         }
 
@@ -48,37 +54,58 @@ internal sealed class RegistryLocator(ClientSettings settings, Action<string> wa
         return (transport, urls, origin);
     }
 
-    /// <summary>Returns the ports of the cluster's registries, or null if it may have a registry at an unknown address.</summary>
-    private static async Task<List<int>?> FindPortsAsync(Admin admin, CancellationToken cancellationToken)
+    /// <summary>Returns the ports of the cluster's registries, and whether the cluster is known to have a registry.</summary>
+    private static async Task<(List<int> Ports, bool HasRegistry)> DescribeAsync(
+        Admin admin,
+        int defaultPort,
+        CancellationToken cancellationToken
+    )
     {
-        List<int> ports = [];
+        var request = new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Registry };
+        var (responses, coverage) = await admin
+            .Statistics.SendToAllAsync(request, AdvisoryTimeout, cancellationToken)
+            .ConfigureAwait(false);
+        List<int> ports = [.. responses.Values.Select(response => response.RegistryPort).Where(port => port > 0)];
+        if (responses.Count > 0)
+        {
+            return (ports, ports is not [] || responses.Values.Any(response => response.HasSchemas));
+        }
+
+        // Kafka and earlier releases show only what the principal may describe.
         try
         {
-            foreach (var broker in await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false))
+            foreach (var broker in coverage.Missing)
             {
-                var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(broker), cancellationToken).ConfigureAwait(false);
+                var config = await admin
+                    .Configs.DescribeAsync(ConfigResource.Broker(broker.NodeId), cancellationToken)
+                    .ConfigureAwait(false);
                 var address = config.FirstOrDefault(entry => entry.Name == WebService.Registry.ListenKey)?.Value;
-                ports.AddRange(ushort.TryParse(address?.Split(':')[^1], CultureInfo.InvariantCulture, out var port) ? [port] : []);
+                ports.AddRange(
+                    ushort.TryParse(address?.Split(':')[^1], CultureInfo.InvariantCulture, out var port) && port > 0 ? [port] : []
+                );
             }
-
-            var topics = ports is [] ? await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false) : [];
-            return topics.Any(topic => topic.Name == StateTopics.Schemas) ? null : ports;
         }
         catch (BarnabasException)
         {
-            return ports is [] ? null : ports;
+            // The topic can still show that the cluster has a registry.
         }
+
+        // A broker whose default port is busy starts without a registry.
+        var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
+        return (ports, ports.Exists(port => port != defaultPort) || topics.Any(topic => topic.Name == StateTopics.Schemas));
     }
 
     private async Task<(string Url, RegistryCheck Check)> LocateAsync(Admin admin, string defaultUrl, CancellationToken cancellationToken)
     {
         var clusterId = await RegistryIdentity.FindClusterIdAsync(admin, cancellationToken).ConfigureAwait(false);
         var (responds, defaultOwner) = await ProbeAsync(defaultUrl, cancellationToken).ConfigureAwait(false);
-        var ports = defaultOwner == clusterId ? null : await FindPortsAsync(admin, cancellationToken).ConfigureAwait(false);
+        var defaultPort = new Uri(defaultUrl).Port;
+        var (ports, hasRegistry) =
+            defaultOwner == clusterId ? ([], true) : await DescribeAsync(admin, defaultPort, cancellationToken).ConfigureAwait(false);
 
         // A registry of an earlier release names no cluster, so the configured port is the best evidence for it.
-        var unverified = responds && defaultOwner is null && ports?.Contains(new Uri(defaultUrl).Port) == true ? defaultUrl : null;
-        foreach (var url in (ports ?? []).Where(port => port > 0).Select(port => $"http://127.0.0.1:{port}").Except([defaultUrl]))
+        var unverified = responds && defaultOwner is null && ports.Contains(defaultPort) ? defaultUrl : null;
+        foreach (var url in ports.Select(port => $"http://127.0.0.1:{port}").Except([defaultUrl]))
         {
             var probe = await ProbeAsync(url, cancellationToken).ConfigureAwait(false);
             if (probe.Owner == clusterId)
@@ -102,7 +129,7 @@ internal sealed class RegistryLocator(ClientSettings settings, Action<string> wa
             {
                 // A cluster without a registry of its own can only use that of another cluster.
                 var problem = $"{RegistryIdentity.DescribeMismatch(url, owner, clusterId)}; {Advice}";
-                warn(ports is [] || !HasCluster ? problem : throw new IOException(problem));
+                warn(hasRegistry && HasCluster ? throw new IOException(problem) : problem);
             }
 
             return Task.CompletedTask;
@@ -134,8 +161,9 @@ internal sealed class RegistryLocator(ClientSettings settings, Action<string> wa
 
     private async Task<Admin> ConnectAsync(CancellationToken cancellationToken)
     {
-        var options = settings.Configure(new AdminOptions { CallTimeoutMs = CallTimeoutMs, MaxHandshakeDisconnects = MaxDisconnects });
+        var options = settings.Configure(new AdminOptions { MaxHandshakeDisconnects = MaxDisconnects });
         options.OnWarning = null;
+        options.CallTimeoutMs = RequiresCluster ? options.CallTimeoutMs : (int)AdvisoryTimeout.TotalMilliseconds;
         await Reachability.CheckAsync(settings.Brokers, ConnectionOptions.BrokerOptions[0], cancellationToken).ConfigureAwait(false);
         return new(options);
     }

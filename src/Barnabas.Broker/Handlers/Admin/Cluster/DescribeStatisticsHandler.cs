@@ -5,6 +5,7 @@ using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Schemas;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
@@ -16,8 +17,9 @@ namespace Barnabas.Broker.Handlers.Admin.Cluster;
 /// </summary>
 /// <param name="statistics">The broker's statistics.</param>
 /// <param name="mirrors">The broker's mirrors.</param>
+/// <param name="schemas">The broker's schemas.</param>
 /// <param name="lookups">A loop that may block.</param>
-internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, BrokerMirrors mirrors, Loop lookups)
+internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, BrokerMirrors mirrors, BrokerSchemas schemas, Loop lookups)
     : MessageHandler<DescribeStatisticsRequest>(ApiKey.DescribeStatistics)
 {
     private const int MaxPoints = 1000,
@@ -69,6 +71,9 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 break;
             case StatisticsKind.Failures:
                 Respond(AddFailures(new()));
+                break;
+            case StatisticsKind.Registry:
+                Respond(new() { RegistryPort = schemas.RegistryPort, HasSchemas = schemas.Source is not null });
                 break;
             default:
                 request.Complete(new DescribeStatisticsResponse { ErrorCode = ErrorCode.InvalidRequest });
