@@ -123,7 +123,7 @@ internal sealed class SettingRoutes(SchemaStore store, RegistryRequest request, 
         }
 
         var level = body.FindString(RequestedLevelField);
-        return (level is null or "" && flags.Values.Any(value => value is not null) ? null : Settings.ParseLevel(level), flags);
+        return (level is null or "" ? null : Settings.ParseLevel(level), flags);
     }
 
     private static Reply DescribeMode(string mode) => Reply.FromFields(json => json.WriteString(Settings.ModeField, mode));

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Schemas;
 using Barnabas.Schemas;
+using Barnabas.Schemas.Avro;
 using Barnabas.Schemas.Protobuf;
 
 namespace Barnabas.Registry.Rules;
@@ -193,10 +194,13 @@ internal sealed class Candidate(
         IEnumerable<string> Describe(string exemptLevel, ParsedSchema reader, ParsedSchema writer, string roles) =>
             level.StartsWith(exemptLevel, StringComparison.Ordinal)
                 ? []
-                : reader
-                    .FindIncompatibilities(writer, stored.Limits.MaxComparisonSteps)
-                    .Select(each => $"{each.Rule} at {each.Path}, when {roles}: {each.Message}");
+                : Compare(reader, writer).Select(each => $"{each.Rule} at {each.Path}, when {roles}: {each.Message}");
     }
+
+    private IReadOnlyList<Incompatibility> Compare(ParsedSchema reader, ParsedSchema writer) =>
+        reader is AvroSchema avro && state.FindFlag(subject, Settings.ValidateField) == false
+            ? avro.FindIncompatibilities(writer, stored.Limits.MaxComparisonSteps, trustsDefaults: true)
+            : reader.FindIncompatibilities(writer, stored.Limits.MaxComparisonSteps);
 
     private bool IsEquivalent(SchemaVersion version, bool ignoresMapEntries) =>
         version.ReadContent() is var other

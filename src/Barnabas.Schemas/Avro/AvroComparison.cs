@@ -4,7 +4,7 @@ namespace Barnabas.Schemas.Avro;
 /// Applies the specification's schema resolution to two schemas. It uses a queue, because a chain of named types can be deeper than the
 /// stack. The calling thread owns it.
 /// </summary>
-internal sealed class AvroComparison(int maxSteps)
+internal sealed class AvroComparison(int maxSteps, bool trustsDefaults)
 {
     private const int MaxPathParts = 16;
 
@@ -131,12 +131,13 @@ internal sealed class AvroComparison(int maxSteps)
             }
         }
 
-        if (!isWritten && field.Default?.Type is null)
+        if (!isWritten && (trustsDefaults ? field.Default is null : field.Default?.Type is null))
         {
             Report(
                 path,
                 "READER_FIELD_MISSING_DEFAULT_VALUE",
-                $"The reader's field '{field.Name}' has no valid default, and the writer lacks the field. Give the field a default."
+                $"The reader's field '{field.Name}' has no valid default, and the writer lacks the field. "
+                    + (field.Default is null ? "Give the field a default." : "Correct the default, or set validateNewSchemas to false.")
             );
         }
     }

@@ -46,9 +46,12 @@ public sealed class AvroSchema : ParsedSchema
     public override IReadOnlyList<Incompatibility> FindIncompatibilities(
         ParsedSchema writer,
         int maxSteps = SchemaLimits.MaxComparisonSteps
-    ) =>
+    ) => FindIncompatibilities(writer, maxSteps, trustsDefaults: false);
+
+    /// <summary>With <paramref name="trustsDefaults"/>, a field's invalid default counts as a default.</summary>
+    public IReadOnlyList<Incompatibility> FindIncompatibilities(ParsedSchema writer, int maxSteps, bool trustsDefaults) =>
         writer is AvroSchema avro
-            ? new AvroComparison(maxSteps).Run(Root, avro.Root)
+            ? new AvroComparison(maxSteps, trustsDefaults).Run(Root, avro.Root)
             : [new(Root.Keyword, "TYPE_MISMATCH", "The reader is an Avro schema, but the writer has another format. Keep the format.")];
 
     /// <summary>Returns a text that needs no references, because it defines each referenced type at its first use.</summary>

@@ -41,6 +41,19 @@ public sealed class InterchangeTests : SchemaCommandNode
     }
 
     [Fact]
+    public async Task New_field_with_an_invalid_default_is_compatible_without_validation()
+    {
+        var schema = TestRegistry.Avro("Ab").Replace(":0}", ":null}");
+        await Registry.RunAsync("POST /subjects/s/versions {@A} -> ~");
+        var rejected = await Registry.RegisterAsync("s", schema);
+        await Registry.RunAsync("""PUT /config/s {"validateNewSchemas":false} -> ~""");
+
+        await Registry.RunAsync("POST /subjects/s/versions {@AB} -> !40901");
+        Assert.Equal(2, (await Registry.RegisterAsync("s", schema)).Id);
+        rejected.AssertFails(40901, "validateNewSchemas");
+    }
+
+    [Fact]
     public async Task Command_and_import_set_the_validation()
     {
         await RunAsync("config --validate-new-schemas false", "validateNewSchemas");
@@ -79,7 +92,10 @@ public sealed class InterchangeTests : SchemaCommandNode
             PUT /config {"compatibility":"FULL","compatibilityGroup":""} -> {"compatibility":"FULL"}
             PUT /config/s {"compatibility":"","normalize":true,"alias":"","defaultRuleSet":{"domainRules":[]}} -> {"normalize":true}
             PUT /config {"compatibility":"FULL","compatibilityGroup":"major"} -> !422
-            PUT /config {"compatibility":""} -> !42203
+            PUT /config {"compatibility":""} -> {}
+            GET /config -> {"compatibilityLevel":"FULL"}
+            PUT /config/t {"alias":""} -> {}
+            GET /config/t -> !40408
             """
         );
 
