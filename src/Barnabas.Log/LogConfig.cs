@@ -87,6 +87,9 @@ public sealed record LogConfig
     /// <summary><c>barnabas.flush.on.ack</c>: whether acknowledgments wait for a flush.</summary>
     public bool FlushOnAck { get; init; }
 
+    /// <summary>Returns whether compaction may remove the earlier records of a record's key. Null means always. Thread-safe.</summary>
+    public Func<Record, bool>? Supersedes { get; init; }
+
     /// <summary>Whether a deletion must be on disk before it is acknowledged, because the deleted records must never return.</summary>
     public bool NeedsDurableLogStart { get; init; }
 

@@ -7,8 +7,8 @@ using Barnabas.Protocol.Records.Validation;
 namespace Barnabas.Broker.Schemas;
 
 /// <summary>
-/// Rejects the records of a protected <c>_schemas</c> that a replay would skip as invalid, because compaction would replace valid ones with
-/// them. Unlike other policies, it allocates, but only another registry produces to that topic. Stateless.
+/// Rejects the records of a protected <c>_schemas</c> that a replay would skip as invalid, because Kafka's compaction would replace valid
+/// ones with them. Unlike other policies, it allocates, but only another registry produces to that topic. Stateless.
 /// </summary>
 internal sealed class RegistryRecordPolicy : RecordPolicy
 {

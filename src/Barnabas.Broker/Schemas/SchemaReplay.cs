@@ -33,6 +33,7 @@ internal sealed class SchemaReplay(
 
     private readonly Loop _parser = new("schema-parser", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
     private readonly SchemaFindings _findings = new(dependencies.Failures);
+    private SchemaTransactions _transactions = new();
     private LoopTimer? _recheck;
     private volatile bool _isParsing;
     private long _tooLargeUntilUs = long.MinValue;
@@ -61,6 +62,7 @@ internal sealed class SchemaReplay(
     private void BeginPass()
     {
         (_served, _waiting) = (_waiting, null);
+        _transactions = new();
         var image = broker.Metadata.Image;
         if (image.Topics.Find(StateTopics.Schemas) is not { } topic)
         {
@@ -138,11 +140,18 @@ internal sealed class SchemaReplay(
     private void Restart(LeaderReader reader, SchemaSource? source, long endOffset) => FindOffset(reader, SpecialOffsets.Earliest, start =>
         {
             dependencies.Failures.Resolve(FailureKind.Schemas, Subject);
+            _transactions.BeginReplay();
             Fetch(reader, source, new(null, Report), start, endOffset);
         });
 
     private void Fetch(LeaderReader reader, SchemaSource? source, SchemaStateBuilder state, long offset, long endOffset)
     {
+        if (offset >= endOffset && _transactions.NeedsReplay)
+        {
+            Restart(reader, source, endOffset);
+            return;
+        }
+
         if (offset >= endOffset)
         {
             _current = new(source, state.Build(), offset);
@@ -152,10 +161,10 @@ internal sealed class SchemaReplay(
 
         reader.Fetch(offset, (error, bytes) =>
         {
-            var (nextOffset, hasGap, problem) = Replay(state, offset, bytes);
-            if (state.IsIncremental && (hasGap || error == ErrorCode.OffsetOutOfRange))
+            var (nextOffset, needsRestart, problem) = Replay(state, offset, bytes);
+            if (state.IsIncremental && (needsRestart || error == ErrorCode.OffsetOutOfRange))
             {
-                // Compaction may have removed a tombstone that this broker has not seen.
+                // Compaction may have removed a tombstone that this broker has not seen, and a marker can commit earlier records.
                 Restart(reader, source, endOffset);
             }
             else if (state.SizeBytes > maxStateBytes)
@@ -175,17 +184,27 @@ internal sealed class SchemaReplay(
         });
     }
 
-    private (long NextOffset, bool HasGap, string? Problem) Replay(SchemaStateBuilder state, long startOffset, ReadOnlySpan<byte> bytes)
+    private (long NextOffset, bool NeedsRestart, string? Problem) Replay(
+        SchemaStateBuilder state,
+        long startOffset,
+        ReadOnlySpan<byte> bytes
+    )
     {
-        var (endOffset, hasGap) = (startOffset, false);
+        var (endOffset, needsRestart) = (startOffset, false);
         List<(SchemaRecord, long)> records = [];
-        var heldBytes = 0;
+        var (heldBytes, isCommitted) = (0, true);
         try
         {
             BatchReplay.Run(
                 bytes,
                 (record, offset) =>
                 {
+                    if (!isCommitted)
+                    {
+                        state.ReserveId(record.Value.ToArray());
+                        return;
+                    }
+
                     records.Add((new(record.Key.Span.ToArray(), record.Value.ToArray()), offset));
 
                     // A compressed fetch can expand to far more than its size.
@@ -198,12 +217,13 @@ internal sealed class SchemaReplay(
                 },
                 batch =>
                 {
-                    hasGap |= batch.NextOffset != endOffset + batch.RecordCount;
+                    needsRestart |= batch.IsControl || batch.NextOffset != endOffset + batch.RecordCount;
                     endOffset = batch.NextOffset;
-                }
+                },
+                (batch, reader) => isCommitted = _transactions.Admit(batch, reader)
             );
             Apply(state, records);
-            return (endOffset, hasGap, null);
+            return (endOffset, needsRestart, null);
         }
         catch (Exception e) when (ContainedFailures.CanContain(e))
         {

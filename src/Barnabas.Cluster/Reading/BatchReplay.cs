@@ -12,8 +12,14 @@ public static class BatchReplay
     public const int MaxRecordsBytes = 64 << 20;
 
     /// <summary>Visits the data records of each complete batch with their offsets, and then its header.</summary>
+    /// <remarks><paramref name="onBatchStart"/> gets a separate reader, which also returns control records.</remarks>
     /// <exception cref="MalformedException">A batch is corrupt.</exception>
-    public static void Run(ReadOnlySpan<byte> bytes, Action<Record, long> onRecord, Action<RecordBatchHeader> onBatchEnd)
+    public static void Run(
+        ReadOnlySpan<byte> bytes,
+        Action<Record, long> onRecord,
+        Action<RecordBatchHeader> onBatchEnd,
+        Action<RecordBatchHeader, RecordReader>? onBatchStart = null
+    )
     {
         using var decompressed = new ByteWriter();
         for (; RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length; bytes = bytes[(int)header.SizeBytes..])
@@ -30,6 +36,7 @@ public static class BatchReplay
             }
 
             var records = new RecordReader(isCompressed ? decompressed.Written : body, header.RecordCount);
+            onBatchStart?.Invoke(header, records);
             while (!header.IsControl && records.TryRead(out var record))
             {
                 onRecord(record, header.BaseOffset + record.OffsetDelta);

@@ -32,6 +32,20 @@ public sealed record SchemaRecord(byte[] Key, byte[]? Value)
         return output.Written.ToArray();
     }
 
+    /// <summary>Returns false for an invalid value of a registry's key, with which compaction must not replace a valid one.</summary>
+    public static bool Supersedes(Record record)
+    {
+        var key = record.Key.Span.ToArray();
+        try
+        {
+            return SchemaKey.Parse(key) is null || SchemaState.FindProblem(new(key, record.Value.ToArray())) is null;
+        }
+        catch (MalformedException)
+        {
+            return true;
+        }
+    }
+
     /// <summary>Returns the stored version, or null if the record has another effect, is invalid or has an unusual key.</summary>
     public SchemaVersion? TryParseVersion()
     {

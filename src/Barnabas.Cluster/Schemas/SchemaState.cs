@@ -25,7 +25,7 @@ public sealed record SchemaState
     /// <summary>All versions by subject, with the latest first.</summary>
     public IEnumerable<SchemaVersion> Versions => ByKey.Values;
 
-    /// <summary>The versions and settings that compaction would lose, because an invalid record follows their valid one.</summary>
+    /// <summary>The versions and settings whose valid record precedes an invalid one, so that Kafka's compaction loses it.</summary>
     public IEnumerable<SchemaKey> OverwrittenKeys => Overwritten.Keys;
 
     /// <summary>Describes the invalid record of one of the <see cref="OverwrittenKeys"/>, or is null.</summary>
@@ -151,13 +151,12 @@ public sealed record SchemaState
 
             var advice =
                 $"{problem.TrimEnd('.')}. It overwrites {description}, which the registry stores again with its next change. "
-                + "Make a change before compaction";
-            return state with
+                + "Make a change before Kafka or an earlier release compacts the topic";
+            return state.ReserveId(record.Value) with
             {
-                HighestId = Math.Max(HighestId, FindId(record.Value)),
                 Overwritten = Overwritten.SetItems(keys.Select(key => KeyValuePair.Create(key, advice))),
 
-                // Compaction loses the highest ID, so the next change must skip a range, as it does after another writer.
+                // Compaction can lose the highest ID, so the next change must skip a range, as it does after another writer.
                 Writer = validKey == SchemaKey.HighestId ? "" : Writer,
             };
         }
@@ -176,6 +175,9 @@ public sealed record SchemaState
         var after = Remove(replaced).Set(version with { Offset = offset });
         return after.HasForeignId(version) ? after with { ContestedIds = ContestedIds.Add(version.Id) } : after;
     }
+
+    /// <summary>Reserves the ID in the value of a skipped record, because its writer may have handed out that ID.</summary>
+    internal SchemaState ReserveId(byte[]? value) => this with { HighestId = Math.Max(HighestId, FindId(value)) };
 
     /// <summary>Returns an empty state that finds no GUIDs until <see cref="EndLoad"/>.</summary>
     internal static SchemaState BeginLoad() => new() { IsLoading = true };
@@ -234,7 +236,6 @@ public sealed record SchemaState
             : GetSize(version.Key, version.ValueLength)
                 + version.References.Sum(each => ReferenceBytes + (2 * (each.Name.Length + each.Subject.Length)));
 
-    // The registry that wrote an invalid record may have handed out its ID.
     private static int FindId(byte[]? bytes)
     {
         try

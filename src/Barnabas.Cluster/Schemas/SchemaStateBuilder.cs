@@ -43,6 +43,9 @@ public sealed class SchemaStateBuilder(SchemaState? start, Action<string> report
         _state = version is null ? _state.Apply(record, offset, report) : _state.Apply(version, offset, report);
     }
 
+    /// <inheritdoc cref="SchemaState.ReserveId"/>
+    public void ReserveId(byte[]? value) => _state = _state.ReserveId(value);
+
     /// <summary>Returns the result. Call it once.</summary>
     public SchemaState Build()
     {

@@ -193,7 +193,7 @@ public sealed class CompactionJob : IDisposable
             var offset = header.BaseOffset + record.OffsetDelta;
             if (record.Key.HasValue && offset >= _plan.FirstDirtyOffset)
             {
-                if (!_map.TryPut(record.Key.Span, offset))
+                if (_options.Config.Supersedes?.Invoke(record) != false && !_map.TryPut(record.Key.Span, offset))
                 {
                     return false;
                 }

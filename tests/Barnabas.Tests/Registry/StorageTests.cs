@@ -227,6 +227,44 @@ public sealed class StorageTests() : RegistryNode("log.cleaner.backoff.ms=10", "
     }
 
     [Fact]
+    public async Task Compaction_does_not_replace_a_valid_record_with_an_invalid_one()
+    {
+        const string Level = """{"keytype":"CONFIG","subject":null,"magic":0}""";
+        CreateTopic();
+        Write(WriteSchema("s", 1, Avro("a")), "junk");
+        Write(Level, """{"compatibilityLevel":"FULL"}""");
+        Write(Level, "junk");
+        Write("other key", "gone");
+        Write("other key", "junk");
+        await CompactAndRestartAsync();
+
+        await Registry.RunAsync("GET /schemas/ids/1 -> ~@a\nGET /config -> ~FULL");
+    }
+
+    [Theory, InlineData(true, "~@b"), InlineData(false, "~@a")]
+    public async Task Transaction_applies_in_the_order_of_offsets_once_it_is_committed(bool commits, string expected)
+    {
+        CreateTopic(segmentMs: int.MaxValue);
+        await Registry.RunAsync("POST /subjects/s/versions {@a} -> ~");
+        await using var producer = new Producer<byte[], byte[]?>(
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{Node.Port}", TransactionalId = "other" }
+        );
+        await using var transaction = await producer.BeginTransactionAsync();
+        foreach (var subject in (string[])["s", "t"])
+        {
+            var (key, value) = SchemaVersion.Create(subject, 1, 7, Guid.Empty, new("AVRO", Avro("b"), [])).ToRecord();
+            await producer.SendAsync(Topic, key, value);
+        }
+
+        await Registry.RunAsync("GET /subjects/s/versions/1 -> ~@a\nPOST /subjects/t/versions {@c} -> ~\"id\":8,");
+        var end = Partition.GetOffset(SpecialOffsets.Latest);
+        await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
+        Polling.Until(() => Partition.GetOffset(SpecialOffsets.Latest) > end);
+
+        await Registry.RunAsync($"GET /subjects/s/versions/1 -> {expected}\nGET /subjects/t/versions/1 -> ~@c");
+    }
+
+    [Fact]
     public async Task Protected_topic_rejects_only_invalid_records()
     {
         const string Key = """{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}""";

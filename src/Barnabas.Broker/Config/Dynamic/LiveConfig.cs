@@ -1,6 +1,7 @@
 using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
+using Barnabas.Cluster.Schemas;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.Topics;
 using Barnabas.Log;
@@ -97,7 +98,7 @@ internal sealed class LiveConfig : IMetadataSubscriber
                 : log;
 
         // The ID of a schema that a power failure has lost would be assigned again.
-        log = topic == InternalTopics.Schemas.Name ? log with { FlushOnAck = true } : log;
+        log = topic == InternalTopics.Schemas.Name ? log with { FlushOnAck = true, Supersedes = SchemaRecord.Supersedes } : log;
 
         // A Kafka controller may not know that the topic is replayed from the local log.
         log =
