@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Log.Segments;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Recovery;
 
@@ -30,7 +31,13 @@ internal sealed class SegmentInventory
         _damaged.Select(marker => baseOffsets.Find(offset => offset > marker.BaseOffset)).DefaultIfEmpty().Max();
 
     /// <summary>Records the offset after the last complete batch of a flushed, sealed segment.</summary>
-    internal void SetValidEnd(long baseOffset, long endOffset) => _validEnds[baseOffset] = endOffset;
+    internal void SetValidEnd(long baseOffset, long endOffset)
+    {
+        _validEnds[baseOffset] = endOffset;
+
+        // A suspicion can begin inside a segment, so the name of a restored file does not refute it.
+        _damaged.RemoveAll(marker => marker.IsInferred && marker.BaseOffset > baseOffset && marker.BaseOffset < endOffset);
+    }
 
     /// <summary>Deletes the markers of the intact segments that recovery is about to truncate or delete.</summary>
     internal void DeleteMarkersFrom(IDisk disk, long baseOffset) =>
@@ -39,14 +46,20 @@ internal sealed class SegmentInventory
     /// <summary>Marks the gap between the offset at which the log is known to start and its first segment.</summary>
     internal void InferLostStart(Segment first, long startOffset) => Infer(previousOffset: 0, startOffset, first);
 
-    /// <summary>Marks the gaps between flushed segments that end above an offset, unless the markers record them.</summary>
+    /// <summary>Marks the gaps between flushed segments that end above an offset, unless markers or compaction explain them.</summary>
     internal void InferGaps(List<Segment> segments, long startOffset)
     {
-        foreach (var (segment, next) in segments.Zip(segments.Skip(1)))
+        foreach (var (segment, next) in segments.Zip(segments.Skip(1)).Reverse())
         {
             if (_validEnds.TryGetValue(segment.BaseOffset, out var end) && Math.Max(end, startOffset) < next.BaseOffset)
             {
                 var marker = _markers.Find(each => each.BaseOffset == segment.BaseOffset && !each.IsInferred);
+                if (marker is null && (IsSparse(segment) || IsSparse(next)))
+                {
+                    // A copy of a compacted log has no cleaner checkpoint. Compaction has also covered all earlier segments.
+                    return;
+                }
+
                 Infer(segment.BaseOffset, Math.Max(end, marker?.NextOffset ?? 0), next);
             }
         }
@@ -88,6 +101,22 @@ internal sealed class SegmentInventory
 
         SealMarker.Delete(disk, unused);
         return lostEnd.Count > 0 ? lostEnd : null;
+    }
+
+    // Returns whether offsets are unused inside a segment, which the loss of a file cannot cause. Magic 0 and 1 have no record count.
+    private static bool IsSparse(Segment segment)
+    {
+        Span<byte> buffer = stackalloc byte[4096];
+        var scan = segment.Scan(0, segment.SizeBytes, buffer);
+        for (var offset = segment.BaseOffset; scan.MoveNext(out var batch); offset = batch.LastOffset + 1)
+        {
+            if (batch.Magic == RecordBatchHeader.MagicV2 && offset + batch.Header.RecordCount <= batch.LastOffset)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     // A new marker keeps the suspicion until the other replicas have settled it, even if the topic's configuration changes.

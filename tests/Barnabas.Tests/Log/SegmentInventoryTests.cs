@@ -74,6 +74,31 @@ public sealed class SegmentInventoryTests : IDisposable
         Assert.Null(_log.Open(clean: true, firstDirty: 6).Log.Missing);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Copy_of_a_formerly_compacted_log_lacks_only_records_after_its_sparse_segments(bool losesSegment)
+    {
+        Open().Config = LogConfig.Default with { SegmentBytes = 200 };
+        foreach (var offset in (long[])[7, 10, 11, 20, 25, 30, 31, 32, 33, 34])
+        {
+            _log.AppendVerbatim(LogFixture.Batch(1, new BatchOptions { BaseOffset = offset }));
+        }
+
+        _log.Log.Close();
+        Delete(losesSegment ? ["sealed.*", "*32.log"] : ["sealed.*"]);
+        Assert.Equal(losesSegment ? 32 : null, Open().Missing?.FirstOffset);
+    }
+
+    [Fact]
+    public void Restored_segment_ends_a_suspicion_that_begins_inside_it()
+    {
+        var bytes = File.ReadAllBytes(_log.GetPath(0, ".log"));
+        Delete("*00.log", "sealed.*");
+        Assert.Equal(1, _log.Open(clean: true, logStart: 1).Log.Missing?.FirstOffset);
+        _log.Log.Close();
+        File.WriteAllBytes(_log.GetPath(0, ".log"), bytes);
+        Assert.Null(_log.Open(clean: true, logStart: 1).Log.Missing);
+    }
+
     [Fact]
     public void Replicated_gap_is_no_loss()
     {
