@@ -71,7 +71,7 @@ public sealed class FirstRunTests : IAsyncDisposable
     [Fact]
     public async Task Trial_run_into_other_topics_does_not_prevent_the_comparison()
     {
-        await CreateAsync($"{Typed} topics.regex=.*[.]t topics.replacement=trial");
+        await CreateAsync($"{Typed} topics.regex=(.*) topics.replacement=$1-trial");
         await SendAsync(Key, Row.Replace("null", "true"));
         await _capture.StartAsync();
         await _capture.SyncAsync("INSERT INTO t VALUES (1, 1)");
@@ -85,6 +85,24 @@ public sealed class FirstRunTests : IAsyncDisposable
         await _capture.StartAsync();
         await _capture.SyncAsync("UPDATE t SET paid = 0");
         Assert.Equal([true, true], (await _capture.ReadAsync("t")).Select(record => record.Key!.Contains("doc")));
+        Assert.Contains("paid is boolean", _capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Reset_of_a_working_capture_only_warns_of_a_table_without_changes_but_stops_for_an_added_one()
+    {
+        await CreateAsync("", setup: Table + "CREATE TABLE added LIKE t;");
+        _capture.Select("@.t,@.marker");
+        await _capture.StartAsync();
+        await _capture.StopAsync();
+        await SendAsync("{'id':1}", Row.Replace("null", "true"));
+        await SendAsync("{'id':1}", Row.Replace("null", "true"), _capture.GetTopic("added"));
+        await _capture.ResetAsync("now");
+
+        _capture.Select();
+        Assert.Contains(".added.paid", Assert.Single(await _capture.CheckAsync(), finding => finding.IsError).Problem);
+        _capture.Select("@.t,@.marker");
+        await _capture.StartAsync();
         Assert.Contains("paid is boolean", _capture.Warnings);
     }
 
@@ -247,9 +265,10 @@ public sealed class FirstRunTests : IAsyncDisposable
     [Fact]
     public async Task Outbox_is_compared_after_a_trial_run()
     {
-        await CreateAsync("outbox.tables=.*box", setup: Outbox);
+        await CreateAsync("outbox.tables=.*box topics.regex=(.*) topics.replacement=$1-trial", setup: Outbox);
         await _capture.StartAsync();
         await _capture.StopAsync();
+        Configure("outbox.tables=.*box");
         await SendAsync("k1", "{'a':1}", "outbox.event.order", header: "id");
         await _capture.ResetAsync("now");
         Assert.Contains(await _capture.CheckAsync(), finding => finding.Problem.Contains("keys-outbox.event.order"));

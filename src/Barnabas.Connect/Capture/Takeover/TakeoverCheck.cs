@@ -29,9 +29,6 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
     /// <summary>The stored key schemas, as the comparison has updated them.</summary>
     public List<InheritedKey> Keys { get; } = state.ReadInheritedKeys();
 
-    // Any other start can be an unattended restart or a failover, which must not fail.
-    private bool CanStop => !state.HasRun || _isRepositioned;
-
     /// <summary>Reads the topics and the registry, and changes neither.</summary>
     /// <inheritdoc cref="SchemaRegistrar.RegisterPendingAsync" path="/exception"/>
     public async Task RunAsync(List<TableRoute> routes, CancellationToken cancellationToken)
@@ -43,7 +40,11 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
             ? new SchemaRegistrar(options, admin, new SchemaLedger(state, null), Warn)
             : null;
         var existing = await admin.Topics.ListAsync(cancellationToken);
-        if (CanStop && routes.Count > 0 && !existing.Any(topic => byTopic.Contains(topic.Name) || _owners.CanHaveEvents(topic.Name)))
+        bool IsRouted(string topic) => byTopic.Contains(topic) || _owners.CanHaveEvents(topic);
+
+        // A restart, a failover and a recovery by a reset must not fail. A trial run has had other topics or other tables.
+        var isFirstRun = !state.HasRun || (_isRepositioned && !written.Any(IsRouted));
+        if (isFirstRun && routes.Count > 0 && !existing.Any(topic => IsRouted(topic.Name)))
         {
             WarnOfMissingTopics(routes, existing.Select(topic => topic.Name).Except(written));
         }
@@ -66,7 +67,7 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
             {
                 if (_owners.Select(route, records, isShared: tables.Count > 1) is { Count: > 0 } own)
                 {
-                    Compare(route, topic, own);
+                    Compare(route, topic, own, canStop: isFirstRun || (_isRepositioned && !known.Contains(route.Table)));
                 }
                 else if (!hasEvents)
                 {
@@ -92,7 +93,7 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
         }
     }
 
-    private void Compare(TableRoute route, TopicLayout topic, List<ExistingRecord> records)
+    private void Compare(TableRoute route, TopicLayout topic, List<ExistingRecord> records, bool canStop)
     {
         var comparison = new TableComparison(settings, topic, records);
         if (route.Encoder is { } encoder)
@@ -110,7 +111,7 @@ internal sealed class TakeoverCheck(CaptureSettings settings, StoredState state,
 
         // Deleting a capture is a way to start over with other settings. A topic that only fits the template of an outbox can belong to
         // another application, so it stops only a new capture that a reset has set to a predecessor's position.
-        var isTakeover = CanStop && !records[0].Sample.IsFromCapture;
+        var isTakeover = canStop && !records[0].Sample.IsFromCapture;
         var stops = isTakeover && (route.Outbox is null || state.ReadCheckpoint() is { SkipsSnapshot: true });
         Report("keys", comparison.KeyDifferences);
         Report("values", comparison.ValueDifferences);
