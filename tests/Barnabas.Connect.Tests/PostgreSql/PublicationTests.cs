@@ -139,6 +139,28 @@ public sealed class PublicationTests
     }
 
     [Fact]
+    public async Task Empty_partition_that_is_attached_again_causes_a_snapshot_only_if_it_had_rows()
+    {
+        const string Detach = "ALTER TABLE t DETACH PARTITION d",
+            Attach = "ALTER TABLE t ATTACH PARTITION d DEFAULT";
+        using var database = new TestDatabase(
+            "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE d PARTITION OF t DEFAULT"
+        );
+        await using var stream = await database.StartAsync();
+        stream.Run($"{Detach}; CREATE TABLE a PARTITION OF t FOR VALUES IN (1); {Attach}; INSERT INTO t VALUES (1)");
+        await stream.ListAsync();
+        database.Query("VACUUM (FULL, FREEZE) pg_depend");
+        await stream.ListAsync();
+        Assert.Empty(stream.Run());
+
+        stream.Run($"INSERT INTO t VALUES (2); {Detach}; DELETE FROM d; {Attach}");
+        database.Query("VACUUM d");
+        stream.WaitUntil(() => database.Query("SELECT n_tup_del FROM pg_stat_user_tables WHERE relname = 'd'") is ["1"]);
+        await stream.ListAsync();
+        Assert.Equal(["Snapshot t"], stream.Run());
+    }
+
+    [Fact]
     public async Task Renamed_enum_value_causes_one_snapshot_of_each_table_that_publishes_the_type()
     {
         using var database = new TestDatabase(

@@ -91,14 +91,12 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             }
             else if (
                 removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal))
-                || table.Partitions.Any(partition => IsReattached(table, partition))
+                || table.Partitions.Any(partition => IsReattached(table, partition) && IsRewritten(table, partition))
             )
             {
                 Request(SnapshotCause.RowsRemoved, $"A partition of {table.Name} was dropped or detached");
             }
-            else if (
-                table.Partitions.FirstOrDefault(partition => HasChanged(GetKey(table, partition), partition.FileNode)) is { } rewritten
-            )
+            else if (table.Partitions.FirstOrDefault(partition => IsRewritten(table, partition)) is { } rewritten)
             {
                 // VACUUM FULL and a truncation of the whole table look the same, and need no snapshot.
                 actions.Add(sink =>
@@ -127,6 +125,8 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
 
     private bool HasChanged(string key, string value) => _entries.TryGetValue(key, out byte[]? stored) && !Ascii.Equals(stored, value);
 
+    private bool IsRewritten(CatalogTable table, Partition partition) => HasChanged(GetKey(table, partition), partition.FileNode);
+
     private bool IsReattached(CatalogTable table, Partition partition) =>
         HasChanged(AttachmentPrefix + GetKey(table, partition), partition.Attachment);
 
@@ -138,7 +138,9 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
         {
             try
             {
-                if (await connection.QueryValueAsync($"SELECT pg_relation_size({partition.Oid})", cancellationToken) != "0")
+                // VACUUM empties the file of a partition whose rows were deleted while it was detached.
+                string deleted = IsReattached(table, partition) ? $"pg_stat_get_tuples_deleted({partition.Oid})" : "0";
+                if (await connection.QueryValueAsync($"SELECT pg_relation_size({partition.Oid}) + {deleted}", cancellationToken) != "0")
                 {
                     return partition;
                 }
