@@ -273,6 +273,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         _isClosed = true;
         Buffer.End(null);
+
+        // A blocked call would use up the disposal timeout, so that the listener could not commit and the member would not leave.
+        _listenerCalls.StopWaiting();
         Revoke([.. _assigned.Keys], () =>
         {
             _fetcher.Close();

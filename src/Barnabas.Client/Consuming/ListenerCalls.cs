@@ -21,6 +21,9 @@ internal sealed class ListenerCalls(ClientCore core, IRebalanceListener? listene
         }
     }
 
+    /// <summary>Lets the next call start although earlier calls have not returned.</summary>
+    public void StopWaiting() => _last = Task.CompletedTask;
+
     private async Task RunAsync(Task previous, Func<ValueTask> call, Action<Exception?> next)
     {
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

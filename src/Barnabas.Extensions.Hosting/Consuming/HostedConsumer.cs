@@ -44,6 +44,7 @@ internal sealed class HostedConsumer(
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
         options.Consumer.EnableAutoCommit = true;
         options.Consumer.ExpectsManualOffsetStore = false;
+        NonSeekingListener.AddTo(options.Consumer);
         LoggingListener.AddTo(options.Consumer, logger);
         var instance = options.Consumer.GroupInstanceId;
         var reset = options.Consumer.OffsetReset;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Barnabas.Client.Consuming;
+using Barnabas.Client.Tests.Hosting;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
 
@@ -45,6 +46,53 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
         release.SetResult(0);
         Assert.Equal(0, overlapping);
         Polling.Until(() => _calls.Count == 2);
+    }
+
+    [Fact]
+    public async Task Disposal_revokes_and_leaves_the_group_while_the_listener_is_blocked()
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var release = new TaskCompletionSource<long>();
+        _loadOffset = _ => release.Task.Result;
+        _consumer = Consumers.Create(port, topic, options => options.RebalanceListener = this);
+        _consumer.Subscribe(topic);
+        await using (new Reader(_consumer))
+        {
+            Polling.Until(() => !_calls.IsEmpty);
+        }
+
+        string[] calls = [.. _calls];
+        release.SetResult(0);
+        Assert.Equal(["0", "revoked"], calls);
+        await using var admin = Admins.To(port);
+        Assert.Empty((await admin.Groups.DescribeAsync(topic)).Members);
+    }
+
+    [Fact]
+    public async Task Hosted_consumer_reads_although_its_listener_fails()
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        WrittenRecords.Write(port, topic, 0, "a");
+        _loadOffset = _ => throw new IOException();
+        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>(
+                topic,
+                topic,
+                (record, _) =>
+                {
+                    _calls.Enqueue(record.Value);
+                    return ValueTask.CompletedTask;
+                },
+                options => options.Consumer.RebalanceListener = this
+            ));
+        Polling.Until(() => _calls.Count > 1);
+        await Hosts.StopAsync(host);
+        Assert.Equal(["0", "a", "revoked"], _calls);
+    }
+
+    ValueTask IRebalanceListener.RevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
+    {
+        _calls.Enqueue("revoked");
+        return default;
     }
 
     ValueTask IRebalanceListener.AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)

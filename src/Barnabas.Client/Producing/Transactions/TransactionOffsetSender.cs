@@ -105,7 +105,12 @@ internal static class TransactionOffsetSender
             var error = GetFirstError(response);
             isById = response.Topics is [var first, ..] && first.TopicId != Uuid.Zero;
             isIdUnknown = isById && error == ErrorCode.UnknownTopicId;
-            return isIdUnknown ? ErrorCode.None : error;
+
+            // Applications catch ILLEGAL_GENERATION, which the versions with topic IDs split into three errors.
+            var isOutdated = isById && error is ErrorCode.StaleMemberEpoch or ErrorCode.GroupIdNotFound;
+            return isIdUnknown ? ErrorCode.None
+                : isOutdated ? ErrorCode.IllegalGeneration
+                : error;
         }
     }
 
