@@ -22,6 +22,7 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
     // Parsing one request at a time bounds its memory, and leaves the other processors to the broker.
     private readonly SemaphoreSlim _parser = new(1);
     private volatile Refresh? _refresh;
+    private volatile BackupCheck _backup = new(null, 0);
 
     public string ClusterId => clusterId;
 
@@ -76,7 +77,8 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
             for (var attempt = 0; ; attempt++)
             {
                 var snapshot = await ReadAsync(deadline.Token);
-                var change = new RegistryChange(snapshot, clusterId, schemas, limits, deadline.Token);
+                var backup = _backup;
+                var change = new RegistryChange(snapshot, clusterId, schemas.ForeignIds, backup.HighestId, limits, deadline.Token);
                 var result = await ParseAsync(() => decide(change), deadline.Token);
                 if (change.ListRecords() is not [_, ..] records)
                 {
@@ -96,6 +98,13 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
                 {
                     await _writer.WaitAsync(deadline.Token);
                     isWriter = true;
+                    continue;
+                }
+
+                // A new leader may have lost schemas whose IDs are in uploaded records.
+                if (snapshot.Source is { LeaderEpoch: > 0 } source && source != backup.Source)
+                {
+                    _backup = new(source, await FindBackupIdAsync() ?? int.CreateSaturating(snapshot.State.HighestId + 1L));
                     continue;
                 }
 
@@ -178,6 +187,18 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
         }
     }
 
+    private async Task<int?> FindBackupIdAsync()
+    {
+        try
+        {
+            return await CallAsync(schemas.ReadBackupId).WaitAsync(timeout / 2);
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+    }
+
     private Task<string?> CatchUpAsync() => CallAsync<string?>(schemas.CatchUp);
 
     private async Task<SchemaSnapshot> ReadAsync(CancellationToken deadline)
@@ -199,4 +220,6 @@ internal sealed class SchemaStore(BrokerSchemas schemas, string clusterId, Regis
     }
 
     private sealed record Refresh(long StartMs, Task Ended);
+
+    private sealed record BackupCheck(SchemaSource? Source, int HighestId);
 }

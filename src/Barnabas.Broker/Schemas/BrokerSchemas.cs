@@ -54,6 +54,9 @@ internal sealed class BrokerSchemas : BrokerFeature
     /// <summary>The port on which this broker serves the registry, or 0.</summary>
     public int RegistryPort { get; set; }
 
+    /// <summary>Reads the highest ID in a backup of the topic, if the broker keeps one. The callback gets null after a failure.</summary>
+    public Action<Action<int?>> ReadBackupId { get; set; } = done => done(0);
+
     /// <summary>The memory of the process.</summary>
     public long MemoryBytes { get; }
 
@@ -89,10 +92,6 @@ internal sealed class BrokerSchemas : BrokerFeature
         bool IsPromoted(string mirror) =>
             MirrorTopics.Where(topic => topic.Mirror == mirror).Select(topic => topic.IsReadOnly).Distinct().ToList() is [false];
     }
-
-    /// <summary>Returns whether the topic may have lost all its records, although uploaded records still have their IDs.</summary>
-    public bool MayBeEmptied(SchemaSnapshot snapshot) =>
-        snapshot is { EndOffset: 0, Source.LeaderEpoch: > 0 } && Image.Topics.Find(TopicNames.RemoteLogMetadata) is not null;
 
     /// <summary>Brings everything that is committed now into <see cref="Current"/>. The callback receives null, or the problem.</summary>
     public void CatchUp(Action<string?> done) => Post(() => _parts.Value.Replay.CatchUp(done));

@@ -102,13 +102,15 @@ internal sealed class BrokerTiering : BrokerFeature
         _delay = new DeletionDelay(broker, _tier, dependencies.Store, keys);
         _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, _delay);
         _lateObjects = new LateObjectCleaner(_loop, _tier);
+        var schemaBackup = new SchemaBackupTask(_loop, _tier, broker, backups, generations, dependencies.Schemas);
+        dependencies.Schemas.ReadBackupId = schemaBackup.ReadHighestId;
         _tasks =
         [
             _storeCheck,
             _sweep,
             _lateObjects,
             new BackupTask(_loop, _tier, broker, backups),
-            new SchemaBackupTask(_loop, _tier, broker, backups, generations, dependencies.Schemas),
+            schemaBackup,
             new GenerationTask(_loop, _tier, broker, generations),
         ];
         if (_downloads is not null)

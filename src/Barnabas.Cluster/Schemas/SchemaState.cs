@@ -115,11 +115,11 @@ public sealed record SchemaState
         (OtherSpellings.Find(key) ?? []).Append(key.ToBytes()).Select(bytes => new SchemaRecord(bytes, null));
 
     /// <summary>Returns records that rebuild this state with another <see cref="Writer"/>. It decompresses one at a time.</summary>
-    public IEnumerable<SchemaRecord> ToRecords(string writer) =>
+    public IEnumerable<SchemaRecord> ToRecords(string writer, int minHighestId = 0) =>
         Settings
             .Entries.Select(entry => new SchemaRecord(entry.Key.ToBytes(), entry.Value))
             .Concat(ById.Values.Select(version => version.ToRecord()))
-            .Prepend(SchemaRecord.CreateHighestId(HighestId, writer));
+            .Prepend(SchemaRecord.CreateHighestId(Math.Max(HighestId, minHighestId), writer));
 
     /// <summary>
     /// Returns the state after a record. <paramref name="report"/> receives the problem of an invalid one, unless that becomes an

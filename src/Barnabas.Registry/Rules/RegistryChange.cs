@@ -20,20 +20,21 @@ internal sealed class RegistryChange
     public RegistryChange(
         SchemaSnapshot snapshot,
         string clusterId,
-        BrokerSchemas schemas,
+        string foreignIds,
+        int backupId,
         RegistryLimits limits,
         CancellationToken deadline
     )
     {
         (State, Deadline, _limits) = (snapshot.State, deadline, limits);
-        var foreignIds = schemas.ForeignIds;
+
         _writer = $"{clusterId}/{snapshot.Source?.Mirror?.PromotedMs ?? 0}{foreignIds}";
 
         // Mirrored records have the source's IDs, even if its schemas were not mirrored.
         _highestId = State.HighestId;
-        if (State.Writer is null ? foreignIds is not "" || schemas.MayBeEmptied(snapshot) : State.Writer != _writer)
+        if (backupId > State.HighestId || (State.Writer is null ? foreignIds is not "" : State.Writer != _writer))
         {
-            SkipIds(0);
+            SkipIds(backupId);
         }
     }
 

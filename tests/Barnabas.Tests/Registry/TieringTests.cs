@@ -84,6 +84,30 @@ public sealed class TieringTests : RestoredNodes
         Assert.Equal(1, await RegisterAsync("a"));
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Older_topic_does_not_reuse_the_IDs_in_its_backup(bool isStoreDown)
+    {
+        await StartWithHistoryAsync();
+        await RegisterAsync("a");
+        await Node.Stop();
+        LiveFolder.Copy(Node.At("data/_schemas-0"), Node.At("older"));
+        await Node.Start();
+        Assert.Equal(2, await RegisterAsync("b"));
+        Polling.Until(() => OpenBackups().ReadSchemas()?.Length == 3);
+        await Node.Stop();
+        Directory.Delete(Node.At("data/_schemas-0"), recursive: true);
+        Directory.Move(Node.At("older"), Node.At("data/_schemas-0"));
+        await Node.Start();
+        Polling.Until(() => OpenBackups().ReadSchemas()?.Length == 2);
+        if (isStoreDown)
+        {
+            Store.Fail();
+        }
+
+        Assert.True(await RegisterAsync("c") > 100_000);
+    }
+
     [Fact]
     public async Task Unclean_election_does_not_reuse_the_IDs_of_lost_schemas()
     {

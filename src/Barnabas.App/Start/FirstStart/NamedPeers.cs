@@ -106,7 +106,7 @@ internal static class NamedPeers
             return $"{subject} with {key}={config.Text(key)} describes several brokers";
         }
 
-        // Testcontainers runs ZooKeeper beside its broker.
+        // Testcontainers runs ZooKeeper in its broker's container.
         var servers = ConfigRules.Items(zooKeeper.Value.Split('/')[0]);
         if (servers is [var server] && IsLocalhost(GetHost(server)))
         {

@@ -25,6 +25,32 @@ internal sealed class SchemaBackupTask(
 {
     private (SchemaSource? Source, long EndOffset, int Owner) _uploaded;
 
+    // The highest ID of the previous leader's backup. Only the worker uses it.
+    private int _previousId;
+
+    /// <summary>Implements <see cref="BrokerSchemas.ReadBackupId"/>. Thread-safe.</summary>
+    public void ReadHighestId(Action<int?> done)
+    {
+        if (!Tier.Metadata.Exists)
+        {
+            done(0);
+            return;
+        }
+
+        // The check of the owner throws for a missing mount, which would look like a store without a backup.
+        int? id = null;
+        Tier.Workers.Run(
+            TierWork.Read,
+            0,
+            () =>
+                id =
+                    folder.ReadSchemas() is { } backup ? GetHighestId(backup)
+                    : Tier.IsOwner() ? 0
+                    : null,
+            _ => done(id)
+        );
+    }
+
     protected override void BeginRound()
     {
         var image = broker.Metadata.Image;
@@ -36,6 +62,9 @@ internal sealed class SchemaBackupTask(
 
         schemas.CatchUp(problem => Then(Upload)(problem is null ? null : new TieredStorageException(problem)));
     }
+
+    private static int GetHighestId(SchemaRecord[] backup) =>
+        backup is [var first, ..] ? new SchemaState().Apply(first, 0, _ => { }).HighestId : 0;
 
     private void Upload()
     {
@@ -55,10 +84,12 @@ internal sealed class SchemaBackupTask(
                 Tier.VerifyOwner();
                 if (source != _uploaded.Source)
                 {
-                    KeepLostSchemas(state);
+                    var previous = folder.ReadSchemas(isRequired: false) ?? [];
+                    _previousId = GetHighestId(previous);
+                    KeepLostSchemas(previous, state);
                 }
 
-                folder.Write(state.ToRecords(writer: "backup"));
+                folder.Write(state.ToRecords(writer: "backup", _previousId));
             },
             Then(() =>
             {
@@ -69,9 +100,9 @@ internal sealed class SchemaBackupTask(
     }
 
     // Runs on a worker. After an election, the backup may have the last copy of the schemas of uploaded records.
-    private void KeepLostSchemas(SchemaState state)
+    private void KeepLostSchemas(SchemaRecord[] previous, SchemaState state)
     {
-        var count = (folder.ReadSchemas(isRequired: false) ?? []).Count(record =>
+        var count = previous.Count(record =>
             record.TryParseVersion() is { } version && state.ListById(version.Id).All(each => each.Fingerprint != version.Fingerprint)
         );
         if (
