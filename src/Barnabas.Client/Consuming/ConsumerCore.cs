@@ -275,7 +275,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Buffer.End(null);
 
         // A blocked call would use up the disposal timeout, so that the listener could not commit and the member would not leave.
-        _listenerCalls.StopWaiting();
+        _listenerCalls.LimitWait(Settings.CloseTimeoutMs / 4);
         Revoke([.. _assigned.Keys], () =>
         {
             _fetcher.Close();

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Consuming;
 
 /// <summary>Receives changes to a consumer's assignment (Kafka's <c>ConsumerRebalanceListener</c>).</summary>
-/// <remarks>Methods run on the thread pool, one at a time, except that disposal does not wait for an earlier call. Reading, or the
-/// rebalance, continues when the returned task completes. An exception is reported as a warning.</remarks>
+/// <remarks>Methods run on the thread pool, one at a time. Disposal waits for an earlier call for only a quarter of its timeout. Reading,
+/// or the rebalance, continues when the returned task completes. An exception is reported as a warning.</remarks>
 public interface IRebalanceListener
 {
     /// <summary>Called after partitions are assigned and before they are read. Seek here to choose the start offsets.</summary>

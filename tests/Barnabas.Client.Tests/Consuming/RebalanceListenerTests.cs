@@ -54,7 +54,7 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         var release = new TaskCompletionSource<long>();
         _loadOffset = _ => release.Task.Result;
-        _consumer = Consumers.Create(port, topic, options => options.RebalanceListener = this);
+        _consumer = Consumers.Create(port, topic, options => (options.RebalanceListener, options.DisposeTimeoutMs) = (this, 20_000));
         _consumer.Subscribe(topic);
         await using (new Reader(_consumer))
         {
@@ -66,6 +66,26 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
         Assert.Equal(["0", "revoked"], calls);
         await using var admin = Admins.To(port);
         Assert.Empty((await admin.Groups.DescribeAsync(topic)).Members);
+    }
+
+    [Fact]
+    public async Task Disposal_waits_for_a_running_call_of_the_listener()
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var release = new TaskCompletionSource<long>();
+        _loadOffset = _ => release.Task.Result;
+        _consumer = Consumers.Create(port, topic, options => (options.RebalanceListener, options.DisposeTimeoutMs) = (this, 600_000));
+        _consumer.Subscribe(topic);
+        var reader = new Reader(_consumer);
+        Polling.Until(() => !_calls.IsEmpty);
+
+        var disposal = reader.DisposeAsync().AsTask();
+        await Task.WhenAny(disposal, Task.Delay(1000));
+        _calls.Enqueue("released");
+        release.SetResult(0);
+        await disposal;
+
+        Assert.Equal(["0", "released", "revoked"], _calls);
     }
 
     [Fact]
