@@ -27,6 +27,7 @@ internal sealed record RunOptions
 /// <summary>The image that <c>./test --long</c> has built. Tests share one unpacked copy, which never changes.</summary>
 internal static class Image
 {
+    private static readonly string AnonymousVolume = new('a', 64);
     private static readonly Lazy<string> Bundle = new(Unpack);
 
     public static string Archive => Directory.GetFiles(Checkout.At("artifacts/packages"), "barnabas-*-linux-x64.image.tar").Single();
@@ -43,6 +44,7 @@ internal static class Image
             {
                 Command.Run("cp", ["-a", Root, Path.Join(Bundle.Value, "config.json"), bundle]).Succeeded();
                 File.WriteAllLines(Path.Join(bundle, "rootfs/etc/hosts"), options.Hosts);
+                Command.Run("cp", ["-a", Root + new RunOptions().Volume, Path.Join(bundle, AnonymousVolume)]).Succeeded();
             },
             config => Configure(config, options)
         );
@@ -74,6 +76,9 @@ internal static class Image
 
         config["root"]!["readonly"] = options.IsReadOnly;
         config["linux"]!["namespaces"]!.AsArray().Single(entry => (string?)entry!["type"] == "network")!["path"] = options.Network;
+
+        // Docker creates this volume unless another one replaces it.
+        RuncContainer.Mount(config, new RunOptions().Volume, "bind", AnonymousVolume, "bind");
 
         // Like a new named volume, this one has the owner and the permissions of the image's directory.
         RuncContainer.Mount(config, options.Volume, "bind", $"rootfs{options.Volume}", "bind");

@@ -75,7 +75,7 @@ internal static class ContainerVolumes
         }
 
         // The other mount may then hold scripts or certificates, and several nodes may share it.
-        if (!IsFormatted(first) && findMount(own) is { IsAnonymousVolume: false } chosen && chosen.Target == own)
+        if (!IsFormatted(first) && findMount(own) is { IsAnonymousVolume: false, IsInMemory: false } chosen && chosen.Target == own)
         {
             return null;
         }

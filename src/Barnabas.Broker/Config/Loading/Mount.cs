@@ -13,12 +13,18 @@ internal sealed record Mount(string Source, string Target, bool IsWritable)
     public bool IsAnonymousVolume =>
         Source.Split('/') is [.., { Length: AnonymousIdLength }] or [.., { Length: AnonymousIdLength }, "_data"];
 
+    /// <summary>Whether this is a tmpfs, which some container runtimes mount in place of an anonymous volume.</summary>
+    public bool IsInMemory { get; init; }
+
     /// <summary>Returns the mount that contains a full path, or null if the system does not report it.</summary>
     public static Mount? Find(string path) =>
         (File.Exists(Table) ? File.ReadAllLines(Table) : [])
             .Select(line => line.Split(' '))
             .Where(fields => fields.Length > 5 && IsWithin(path, fields[4]))
-            .Select(fields => new Mount(fields[3], fields[4], fields[5].StartsWith("rw", StringComparison.Ordinal)))
+            .Select(fields => new Mount(fields[3], fields[4], fields[5].StartsWith("rw", StringComparison.Ordinal))
+            {
+                IsInMemory = fields is [.., "-", "tmpfs", _, _],
+            })
             .OrderBy(mount => mount.Target.Length)
             .LastOrDefault();
 

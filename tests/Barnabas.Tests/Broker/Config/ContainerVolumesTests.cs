@@ -26,6 +26,9 @@ public sealed class ContainerVolumesTests : IDisposable
     public void Anonymous_volume_of_containerd_is_replaced() => Assert.NotNull(SelectSource($"/volumes/{new string('a', 64)}"));
 
     [Fact]
+    public void Volume_in_memory_is_replaced() => Assert.NotNull(SelectSource("/", isInMemory: true));
+
+    [Fact]
     public void Warning_does_not_advise_to_overwrite_data()
     {
         Format("own");
@@ -39,11 +42,11 @@ public sealed class ContainerVolumesTests : IDisposable
 
     private string? Select(string volume) => SelectSource($"/var/lib/docker/volumes/{volume}/_data");
 
-    private string? SelectSource(string source) =>
+    private string? SelectSource(string source, bool isInMemory = false) =>
         ContainerVolumes.Select(
             _folder.At("own"),
             [(_folder.At("other"), _folder.At("other"))],
-            path => new Mount(source, path, IsWritable: true),
+            path => new Mount(source, path, IsWritable: true) { IsInMemory = isInMemory },
             _warnings
         );
 }
