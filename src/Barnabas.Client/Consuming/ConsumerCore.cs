@@ -276,7 +276,11 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
         // A blocked call would use up the disposal timeout, so that the listener could not commit and the member would not leave.
         _listenerCalls.LimitWait(Settings.CloseTimeoutMs / 4);
-        Revoke([.. _assigned.Keys], () =>
+
+        // A rebalance may have revoked all partitions already, and its call of the listener may still be committing them.
+        Revoke([.. _assigned.Keys], () => _listenerCalls.Add(_ => default, _ => Leave()));
+
+        void Leave()
         {
             _fetcher.Close();
             Commits.Close();
@@ -289,11 +293,17 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             {
                 Group.Leave(closed);
             }
-        });
+        }
     }
 
     public void Assign(IReadOnlyCollection<TopicPartition> partitions)
     {
+        // A rebalance can end during the disposal, after which nothing would revoke these partitions.
+        if (_isClosed)
+        {
+            return;
+        }
+
         foreach (var partition in partitions)
         {
             _fetcher.Add(new AssignedPartition(partition));

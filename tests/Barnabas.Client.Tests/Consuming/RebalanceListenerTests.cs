@@ -13,6 +13,7 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
     private readonly ConcurrentQueue<string> _calls = new();
     private Consumer<string, string> _consumer = null!;
     private Func<TopicPartition, long> _loadOffset = null!;
+    private Task _revocation = Task.CompletedTask;
 
     [Fact]
     public async Task Listener_is_called_again_for_the_partitions_without_a_position()
@@ -89,6 +90,28 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
     }
 
     [Fact]
+    public async Task Listener_can_commit_in_a_revocation_that_began_before_the_disposal()
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var release = new TaskCompletionSource();
+        (_loadOffset, _revocation) = (_ => 0, release.Task);
+        _consumer = Consumers.Create(port, topic, options => (options.RebalanceListener, options.DisposeTimeoutMs) = (this, 600_000));
+        _consumer.Subscribe(topic);
+        var reader = new Reader(_consumer);
+        Polling.Until(() => !_calls.IsEmpty);
+        _consumer.Subscribe($"{topic}-absent");
+        Polling.Until(() => _calls.Contains("revoked"));
+
+        var disposal = reader.DisposeAsync().AsTask();
+        await _consumer.CommitAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 7 });
+        release.SetResult();
+        await disposal;
+
+        Assert.Equal(7, await Hosts.GetCommittedOffsetAsync(port, topic, topic));
+        Assert.Equal(["0", "revoked"], _calls);
+    }
+
+    [Fact]
     public async Task Hosted_consumer_reads_although_its_listener_fails()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
@@ -112,7 +135,7 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
     ValueTask IRebalanceListener.RevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         _calls.Enqueue("revoked");
-        return default;
+        return new(_revocation);
     }
 
     ValueTask IRebalanceListener.AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
