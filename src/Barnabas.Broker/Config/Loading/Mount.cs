@@ -17,8 +17,11 @@ internal sealed record Mount(string Source, string Target, bool IsWritable)
     public bool IsInMemory { get; init; }
 
     /// <summary>Returns the mount that contains a full path, or null if the system does not report it.</summary>
-    public static Mount? Find(string path) =>
-        (File.Exists(Table) ? File.ReadAllLines(Table) : [])
+    public static Mount? Find(string path) => Find(path, File.Exists(Table) ? File.ReadAllLines(Table) : []);
+
+    /// <summary>Like <see cref="Find(string)"/>, with the lines of a mount table.</summary>
+    public static Mount? Find(string path, string[] table) =>
+        table
             .Select(line => line.Split(' '))
             .Where(fields => fields.Length > 5 && IsWithin(path, fields[4]))
             .Select(fields => new Mount(fields[3], fields[4], fields[5].StartsWith("rw", StringComparison.Ordinal))
