@@ -90,6 +90,7 @@ public sealed class TieringTests : RestoredNodes
     {
         await StartWithHistoryAsync();
         await RegisterAsync("a");
+        Polling.Until(() => OpenBackups().ReadSchemas()?.Length == 2);
         await Node.Stop();
         LiveFolder.Copy(Node.At("data/_schemas-0"), Node.At("older"));
         await Node.Start();

@@ -182,6 +182,9 @@ public abstract class TieredNodes : IAsyncDisposable
     {
         await Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(MetadataTopic, 0)] = [2] });
         Assert.Equal(0, new TieredPartition(() => second.Port, MetadataTopic).Start);
+
+        // Commands may read the first node's metadata, which can lag behind that of the new leader.
+        Polling.Until(() => Node.Replicas.Find(MetadataTopic, 0) is null);
     }
 
     private protected void AwaitIsr(params int[] replicas) =>

@@ -82,13 +82,17 @@ public sealed class OutdatedBackupTests : RestoredNodes
         Store.Stall("FindLength", "catalogs");
         Partition.DeleteBefore(1);
         Polling.Until(() => Store.Stalled > 0);
-        var writes = Store.Count("Put", "catalogs");
+
+        // A daily generation may copy the catalog to another folder at any time.
+        var catalogs = $"backups/{OpenBackups().ListLineage()[0]}/catalogs";
+        var writes = Store.Count("Put", catalogs);
+        Assert.NotEqual(0, writes);
         await ReassignAsync(2);
         Polling.Until(() => !Directory.Exists(Node.At("data/t-0")));
 
         Store.Heal();
         AwaitRounds();
-        Assert.Equal(writes, Store.Count("Put", "catalogs"));
+        Assert.Equal(writes, Store.Count("Put", catalogs));
     }
 
     [Fact]

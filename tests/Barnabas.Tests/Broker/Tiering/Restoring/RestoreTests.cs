@@ -59,7 +59,7 @@ public sealed class RestoreTests : RestoredNodes
         await StartWithHistoryAsync("offsets.topic.num.partitions=2");
         await CommitAsync("g", "t", 3);
         await LoseDisksAsync();
-        Directory.Delete(Directory.GetDirectories(Root, "__consumer_offsets", SearchOption.AllDirectories).Single(), recursive: true);
+        Directory.Delete(Path.Join(new FileInfo(FindBackup()).Directory!.Parent!.FullName, "__consumer_offsets"), recursive: true);
 
         Assert.Contains("__consumer_offsets without a backup: 0, 1", await RestoreAsync());
     }
