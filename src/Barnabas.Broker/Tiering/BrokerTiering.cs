@@ -40,7 +40,6 @@ internal sealed class BrokerTiering : BrokerFeature
     private readonly List<TieringTask> _tasks;
     private readonly DeletedTopicSweep _sweep;
     private readonly LateObjectCleaner _lateObjects;
-    private readonly DeletionDelay _delay;
 
     public BrokerTiering(BrokerContext broker, BrokerTieringDependencies dependencies)
     {
@@ -79,7 +78,8 @@ internal sealed class BrokerTiering : BrokerFeature
             VerifyOwner = guard.VerifyOwner,
             IsOwner = guard.IsOwner,
             GetOwnershipVersion = () => ownership.Version,
-            IsNewlyStarted = () => _delay!.IsNewlyStarted,
+            GetDeletionDelayMs = () => broker.Live.Broker.Long("barnabas.tier.deleted.topic.retention.ms"),
+            GetRecoveryTimeoutMs = () => broker.Live.Broker.Int("barnabas.tier.leader.recovery.timeout.ms"),
             RecoversLeaders = () => broker.Live.Broker.Boolean("barnabas.tier.leader.recovery.enable"),
             OnLeaderRecovered = dependencies.OnLeaderRecovered,
             Warn = message => broker.Log.Warn("tiering", message),
@@ -99,8 +99,7 @@ internal sealed class BrokerTiering : BrokerFeature
 
         // This also runs on a broker without tiered replicas, because the others wait for its proof of access.
         _storeCheck = new(_loop, _tier, "checking the store", guard.Maintain);
-        _delay = new DeletionDelay(broker, _tier, dependencies.Store, keys);
-        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, _delay);
+        _sweep = new DeletedTopicSweep(_loop, _tier, broker, _metadata, new DeletionDelay(broker, _tier, dependencies.Store, keys));
         _lateObjects = new LateObjectCleaner(_loop, _tier);
         var schemaBackup = new SchemaBackupTask(_loop, _tier, broker, backups, generations, dependencies.Schemas);
         dependencies.Schemas.ReadBackupId = schemaBackup.ReadHighestId;

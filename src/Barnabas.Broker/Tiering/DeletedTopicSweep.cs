@@ -121,6 +121,7 @@ internal sealed class DeletedTopicSweep(
     private sealed class ObjectDeletion(Loop loop, TieringDependencies tier, DeletionDelay delay)
         : TieringTask(loop, tier, "deleting the segments of deleted topics")
     {
+        private readonly DeletionHold _hold = new(tier);
         private List<RemoteSegment[]> _groups = [];
 
         // Retention may have begun to delete some segments of a topic that the metadata has only lost.
@@ -129,7 +130,8 @@ internal sealed class DeletedTopicSweep(
 
         public void Start(List<RemoteSegment[]> groups, HashSet<Uuid> keptTopics)
         {
-            (_groups, _keptTopics) = (groups, keptTopics);
+            var held = _hold.SelectHeld(groups.Where(group => keptTopics.Contains(group[0].Partition.TopicId)).SelectMany(group => group));
+            (_groups, _keptTopics) = (groups.FindAll(group => !group.Any(segment => held.Contains(segment.Id))), keptTopics);
             Request();
         }
 

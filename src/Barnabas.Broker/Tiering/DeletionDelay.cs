@@ -12,17 +12,10 @@ namespace Barnabas.Broker.Tiering;
 /// </summary>
 internal sealed class DeletionDelay(BrokerContext broker, TieringDependencies tier, IObjectStore store, StoreKeys keys)
 {
-    // By default, this is an hour. A longer time could keep a broker that restarts regularly from ever deleting a segment.
-    private const double StartIntervals = 120;
-
-    private readonly long _startUs = broker.Clock.MonotonicUs;
     private Dictionary<(Uuid TopicId, int Owner), long> _sinceMs = [];
     private HashSet<Uuid> _expired = [];
 
-    /// <summary>Whether the deleted segments of existing topics are still kept. Thread-safe; does not block.</summary>
-    public bool IsNewlyStarted => broker.Clock.MonotonicUs - _startUs < 1000 * Math.Min(PeriodMs, StartIntervals * tier.TaskIntervalMs);
-
-    private long PeriodMs => broker.Live.Broker.Long("barnabas.tier.deleted.topic.retention.ms");
+    private long PeriodMs => tier.GetDeletionDelayMs();
 
     /// <summary>Begins the periods of newly deleted topics. Returns those whose periods have passed, and deletes their catalogs.</summary>
     public HashSet<Uuid> SelectExpired(List<Uuid> topics)

@@ -35,6 +35,7 @@ public static class TierStatus
             UnuploadedAgeMs = config is null ? 0 : UploadDeadline.GetAgeMs(view, uploadedEnd, tiered.Tier.Clock.WallMs),
             IsDelayed = config is not { IsCopyDisabled: false, CopyLagMs: 0 },
             UnknownObjects = tiered.UnknownObjects,
+            AbandonedUploadMs = tiered.AbandonedUploadMs,
             Error = tiered.Error ?? "",
         };
         foreach (var segment in segments.All)

@@ -87,6 +87,9 @@ public sealed class TieredReplica : RemoteLog
     /// <inheritdoc cref="ObjectAudit.UnknownCount"/>
     internal int UnknownObjects => _audit.UnknownCount;
 
+    /// <inheritdoc cref="AbandonedUploads.LatestMs"/>
+    internal long AbandonedUploadMs => _audit.Abandoned.LatestMs;
+
     /// <inheritdoc cref="MetadataRebuild.IsSearching"/>
     internal bool IsRebuilding => _rebuild.IsSearching;
 

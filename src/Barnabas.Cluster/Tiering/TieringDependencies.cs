@@ -87,8 +87,11 @@ public sealed record TieringDependencies
     /// <summary>Returns a number that changes when this cluster loses or regains the store, whose backups may then differ.</summary>
     public required Func<int> GetOwnershipVersion { get; init; }
 
-    /// <summary>Returns true while this broker may belong to a fresh copy of the cluster, which has won the store by mistake.</summary>
-    public required Func<bool> IsNewlyStarted { get; init; }
+    /// <summary>Returns <c>barnabas.tier.deleted.topic.retention.ms</c>.</summary>
+    public required Func<long> GetDeletionDelayMs { get; init; }
+
+    /// <summary>Returns <c>barnabas.tier.leader.recovery.timeout.ms</c>.</summary>
+    public required Func<int> GetRecoveryTimeoutMs { get; init; }
 
     /// <summary>Returns <c>barnabas.tier.leader.recovery.enable</c>.</summary>
     public required Func<bool> RecoversLeaders { get; init; }

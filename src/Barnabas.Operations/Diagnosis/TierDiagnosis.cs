@@ -1,4 +1,5 @@
 using Barnabas.Messages;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Operations.Statistics;
 using Barnabas.Operations.Text;
 
@@ -47,6 +48,18 @@ internal static class TierDiagnosis
                 About,
                 $"the remote size of {truncated} includes records that a failback or an unclean election has discarded; "
                     + "they are deleted when the log start offset passes them",
+                IsProblem: false
+            );
+        }
+
+        foreach (var topic in report.Partitions.Where(each => each.Status?.AbandonedUploadMs >= 0).GroupBy(each => each.Name.Topic))
+        {
+            yield return new(
+                About,
+                $"the store has records of {Wording.List(topic.Select(each => each.Name).ToList())} that the leader's log lacks, as after "
+                    + "a start on an old snapshot. To recover them, restore a copy of the store with "
+                    + $"'--history {topic.Key}={RecordTime.Format(topic.Max(each => each.Status!.AbandonedUploadMs))}'; "
+                    + "see 'Recover abandoned uploads' in docs/operate/restore-from-tier.md",
                 IsProblem: false
             );
         }

@@ -8,9 +8,11 @@ internal static class TieredKeys
         barnabas.tier.credentials | string | static | read-only | [static, aws]
             The source of the bucket's credentials: the two configured keys, or the AWS SDK's chain, which ends at the instance metadata.
         barnabas.tier.deleted.topic.retention.ms | long | 604800000 | cluster-wide | [0,...]
-            How long the remote segments of a deleted topic stay in the store. It also caps the delay of other deletions after a start.
+            How long the remote segments of a deleted topic stay in the store, and deleted segments from before the leader's election.
         barnabas.tier.leader.recovery.enable | boolean | true | cluster-wide
             Whether a leader that has lost records continues after the uploaded ones. If false, it discards them, and reuses their offsets.
+        barnabas.tier.leader.recovery.timeout.ms | int | 5000 | cluster-wide | [-1,...]
+            How long a leader that appears to have only crashed searches the store for later uploads before it serves; -1 means no limit.
         follower.fetch.last.tiered.offset.enable | boolean | false | cluster-wide
             Whether an empty follower starts replicating after the last offset in remote storage.
         remote.fetch.max.wait.ms | int | 500 | cluster-wide | [1,...]

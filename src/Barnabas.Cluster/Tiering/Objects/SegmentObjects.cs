@@ -125,19 +125,25 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
         }
     }
 
+    /// <summary>Returns the start offset and the ID in the name or key of a manifest, or null for any other object.</summary>
+    internal static (long StartOffset, Uuid Id)? ParseName(string key) =>
+        key.EndsWith(ManifestSuffix, StringComparison.Ordinal)
+        && key[(key.LastIndexOf('/') + 1)..^ManifestSuffix.Length].Split('-', 2) is [{ Length: 20 } digits, var name]
+        && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var start)
+        && Uuid.TryParse(name, out var id)
+            ? (start, id)
+            : null;
+
+    /// <summary>Rebuilds the metadata of a segment from its objects, given the result of <see cref="List"/>.</summary>
+    /// <exception cref="MalformedException">The store responds, but the segment is corrupt.</exception>
+    internal InspectedSegment Inspect(RemotePartition partition, string manifestKey, Dictionary<string, long> lengths) =>
+        Inspect(partition, manifestKey, suffix => lengths.GetValueOrDefault(manifestKey[..^ManifestSuffix.Length] + suffix, -1));
+
     /// <summary>Rebuilds the metadata of a segment from its objects, given their listed lengths by suffix.</summary>
     /// <exception cref="MalformedException">The store responds, but the segment is corrupt.</exception>
     public InspectedSegment Inspect(RemotePartition partition, string manifestName, Func<string, long> findLength)
     {
-        if (
-            manifestName[..^ManifestSuffix.Length].Split('-', 2) is not [{ Length: 20 } digits, var name]
-            || !long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var start)
-            || !Uuid.TryParse(name, out var id)
-        )
-        {
-            throw new MalformedException("the name is not that of a segment");
-        }
-
+        var (start, id) = ParseName(manifestName) ?? throw new MalformedException("the name is not that of a segment");
         var segment = new RemoteSegment(partition, id, start, start, []) { SizeBytes = 0, MaxTimestampMs = -1 };
         var bytes = ReadManifest(segment);
         segment = SegmentManifest.Complete(bytes, segment);

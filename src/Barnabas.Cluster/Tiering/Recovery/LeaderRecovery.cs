@@ -21,14 +21,15 @@ namespace Barnabas.Cluster.Tiering.Recovery;
 /// </summary>
 internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $"recovering the leader of {owner.Partition}")
 {
-    private const long RetryMs = 10,
-        MaxOptionalSearchMs = 5000;
+    private const long RetryMs = 10;
 
     // The listed segments that are no longer in the store.
     private readonly HashSet<Uuid> _removed = [];
 
     // Set while the leader has no sign of a loss. An outage of the store must then not stop the partition.
     private bool _isSearchOptional;
+    private long? _firstSearchUs;
+    private LoopTimer? _timeout;
 
     // The partition is unavailable meanwhile.
     protected override double MaxBackoffMs => Math.Min(base.MaxBackoffMs, 2000);
@@ -45,7 +46,15 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         else
         {
             Request();
+            UpdateTimeout();
         }
+    }
+
+    /// <inheritdoc/>
+    public override void Stop()
+    {
+        base.Stop();
+        _timeout?.Cancel();
     }
 
     protected override void BeginRound() => ReadMetadata(Owner.Partition, segments =>
@@ -56,11 +65,8 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
                 !RecoveryRules.HasLostRecords(Replica)
                 && FindEnd(catalog: null) is null
                 && segments.DeletedEnd <= Replica.View.LogEndOffset;
-            if (_isSearchOptional)
-            {
-                After(MaxOptionalSearchMs, EndIfOptional);
-            }
-
+            _firstSearchUs ??= Owner.Loop.NowUs;
+            UpdateTimeout();
             Search(OnSearched);
         });
 
@@ -80,6 +86,17 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         );
 
     private void After(long delayMs, Action action) => new LoopTimer(Owner.Loop, () => Then(action)(null)).Set(delayMs);
+
+    // The operator can change the timeout while the leader waits.
+    private void UpdateTimeout()
+    {
+        _timeout?.Cancel();
+        if (_isSearchOptional && Tier.GetRecoveryTimeoutMs() is >= 0 and var timeoutMs)
+        {
+            _timeout ??= new(Owner.Loop, () => Then(EndIfOptional)(null));
+            _timeout.Set(Math.Max(0, timeoutMs - ((Owner.Loop.NowUs - _firstSearchUs!.Value) / 1000)));
+        }
+    }
 
     private void EndIfOptional()
     {

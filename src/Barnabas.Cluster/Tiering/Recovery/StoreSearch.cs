@@ -39,20 +39,36 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
                         return;
                     }
 
+                    var fork = FindFork(found.Catalog);
                     var lost = SelectLost(found.Catalog, found.Copies, before, after);
+
+                    // Retention would delete the abandoned uploads if the metadata listed them.
+                    var neededEnd = Math.Min(fork, owner.Replica.View.LocalLogStartOffset);
+                    lost.RemoveAll(segment => segment.EndOffset > fork && segment.StartOffset >= neededEnd);
                     if (lost is not [])
                     {
                         Tier.Warn($"adding {Plural.Format(lost.Count, "segment")} of {owner.Partition} from the store to the metadata");
                         OnSegmentsFound();
                     }
 
-                    Write(lost, () => next(found.Catalog, []));
+                    Write(lost, () => next(found.Catalog with { StartOffset = Math.Min(found.Catalog.StartOffset, fork) }, []));
                 })
         );
     }
 
     private static List<RemoteSegment> SelectUnknown(IEnumerable<RemoteSegment> stored, RemoteSegments before, RemoteSegments after) =>
         [.. stored.ExceptBy(before.All.Concat(after.All).Select(segment => segment.Id), segment => segment.Id)];
+
+    // Returns the offset from which a later leader than the catalog's has written this log. That leader may have started without the store,
+    // on an old log, so neither the catalog's segments nor its deletions apply from there.
+    private long FindFork(SegmentCatalog catalog)
+    {
+        var (view, epoch) = (owner.Replica.View, catalog.GetHistory().Latest);
+        var later = view.Epochs.Entries.ToArray().Where(entry => entry.Epoch > epoch);
+        return later.Min(entry => (long?)entry.StartOffset) is { } start && (start < view.LogEndOffset || !owner.Replica.IsRecovering)
+            ? start
+            : long.MaxValue;
+    }
 
     // Runs on a worker. The check of the owner also throws for a missing mount, which would look like an empty store.
     private SegmentCatalog? ReadCatalog(RemoteSegments known)
@@ -86,11 +102,7 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
             Tier.Workers.RenewDeadline(0);
             try
             {
-                copies.Add(
-                    Tier.Objects.Inspect(partition, key[(key.LastIndexOf('/') + 1)..], suffix =>
-                        lengths.GetValueOrDefault(key[..^SegmentObjects.ManifestSuffix.Length] + suffix, -1)
-                    )
-                );
+                copies.Add(Tier.Objects.Inspect(partition, key, lengths));
             }
             catch (MalformedException e)
             {

@@ -65,7 +65,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
         writer.WriteUInt32(LastCrc);
         foreach (var segment in _partitions.Values.SelectMany(each => each.Segments.Append(each.LastDeleted)).OfType<RemoteSegment>())
         {
-            RemoteSegmentCodec.Describe(segment, brokerId: -1, nowMs: -1).Write(writer);
+            RemoteSegmentCodec.Describe(segment, brokerId: -1, segment.ChangedMs).Write(writer);
         }
 
         BinaryPrimitives.WriteUInt32BigEndian(writer.At(0, sizeof(uint)), Crc32C.Compute(writer.Written[sizeof(uint)..]));
@@ -112,7 +112,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
                 Add(segment);
                 break;
             case RemoteLogSegmentMetadataUpdateRecord update when _segments.TryGetValue(update.RemoteLogSegmentId.Id, out var known):
-                Update(known, RemoteSegmentCodec.ParseState(update.RemoteLogSegmentState));
+                Update(known, RemoteSegmentCodec.ParseState(update.RemoteLogSegmentState), update.EventTimestampMs);
                 break;
         }
     }
@@ -137,7 +137,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
         }
     }
 
-    private void Update(RemoteSegment segment, RemoteSegmentState next)
+    private void Update(RemoteSegment segment, RemoteSegmentState next, long timeMs)
     {
         if (next <= segment.State)
         {
@@ -159,7 +159,7 @@ public sealed class RemoteMetadataState(Uuid topicId)
         }
         else
         {
-            _segments[segment.Id] = state.Segments[index] = segment with { State = next };
+            _segments[segment.Id] = state.Segments[index] = segment with { State = next, ChangedMs = timeMs };
         }
     }
 

@@ -50,6 +50,9 @@ public sealed record RemoteSegment(RemotePartition Partition, Uuid Id, long Star
 
     public RemoteSegmentState State { get; init; }
 
+    /// <summary>The event time of the metadata record that has set the state.</summary>
+    public long ChangedMs { get; init; }
+
     /// <summary>
     /// The first half of the ID. The segments of a series come from one leader between two elections or truncations, so they never
     /// contradict each other.

@@ -140,6 +140,7 @@ public static class RemoteSegmentCodec
             MaxTimestampMs = record.MaxTimestampMs,
             HasAborts = !record.TxnIndexEmpty,
             State = ParseState(record.RemoteLogSegmentState),
+            ChangedMs = record.EventTimestampMs,
         };
     }
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Objects;
+using Barnabas.Cluster.Tiering.Recovery;
 using Barnabas.Cluster.Tiering.Segments;
 
 namespace Barnabas.Cluster.Tiering.Tasks;
@@ -19,6 +20,8 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
     /// <summary>The objects that the last audit found without metadata, or -1 before the first. Any thread may read it.</summary>
     public int UnknownCount { get; private set; } = -1;
 
+    public AbandonedUploads Abandoned { get; } = new(owner);
+
     protected override double MaxBackoffMs => base.MaxBackoffMs * SoonIntervals;
 
     protected override void BeginRound()
@@ -33,30 +36,34 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
         var before = owner.Segments!.All;
         var view = owner.Replica.View;
         var ranges = owner.GetRanges(view)!;
-        Run(TierWork.Audit, () => Tier.Objects.List(owner.Partition), sizes => ReadMetadata(owner.Partition, after => Run(
-                        TierWork.Audit,
-                        () =>
+        Run(TierWork.Audit, List, sizes => ReadMetadata(owner.Partition, after => Run(
+                    TierWork.Audit,
+                    () =>
+                    {
+                        List<string> unknown = [.. sizes.Keys.Except(before.Concat(after.All).SelectMany(Tier.Objects.GetKeys))];
+                        Abandoned.Update(view, unknown, sizes);
+                        ThrowIfLost(
+                            [.. ranges.Between(Math.Max(after.DeletedEnd, owner.Replica.View.LogStartOffset), view.LocalLogStartOffset)],
+                            sizes
+                        );
+
+                        // A lifecycle rule can apply to only some folders or sizes.
+                        if (after.All.MaxBy(segment => segment.SizeBytes) is { } largest)
                         {
-                            ThrowIfLost(
-                                [
-                                    .. ranges.Between(
-                                        Math.Max(after.DeletedEnd, owner.Replica.View.LogStartOffset),
-                                        view.LocalLogStartOffset
-                                    ),
-                                ],
-                                sizes
-                            );
+                            Tier.Objects.VerifyPermanent(largest);
+                        }
 
-                            // A lifecycle rule can apply to only some folders or sizes.
-                            if (after.All.MaxBy(segment => segment.SizeBytes) is { } largest)
-                            {
-                                Tier.Objects.VerifyPermanent(largest);
-                            }
+                        return unknown.Count;
+                    },
+                    OnCompared
+                )));
+    }
 
-                            return sizes.Keys.Except(before.Concat(after.All).SelectMany(Tier.Objects.GetKeys)).Count();
-                        },
-                        OnCompared
-                    )));
+    // Runs on a worker. The check of the owner throws for a missing mount, which would look like an empty folder.
+    private Dictionary<string, long> List()
+    {
+        _ = Tier.IsOwner();
+        return Tier.Objects.List(owner.Partition);
     }
 
     // Runs on a worker.

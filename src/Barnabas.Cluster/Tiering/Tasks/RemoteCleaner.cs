@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log;
@@ -10,6 +11,8 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
     : TieringTask(owner.Loop, owner.Tier, $"deleting remote segments of {owner.Partition}")
 {
     private const int MaxSegmentsPerRound = 100;
+
+    private readonly DeletionHold _hold = new(owner.Tier);
 
     protected override void BeginRound()
     {
@@ -34,7 +37,7 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         SetState(segments, RemoteSegmentState.DeleteStarted, started =>
         {
             owner.Update(started);
-            var due = Array.FindAll(segments, segment => !IsHeld(segment));
+            RemoteSegment[] due = [.. segments.ExceptBy(ListHeld(), segment => segment.Id)];
             if (due is [])
             {
                 EndRound();
@@ -49,9 +52,14 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         });
     }
 
-    // If this cluster is a fresh copy, the original still needs the records that this one trims or expires.
-    private bool IsHeld(RemoteSegment segment) =>
-        segment.Series != owner.Catalog.Series && segment.EndOffset <= owner.Segments!.DeletedEnd && Tier.IsNewlyStarted();
+    // If this cluster is a copy, the original may need any segment that this leader has inherited, even an attempt that is unfinished here.
+    // A damaged copy is not kept, because a restore could prefer it to its replacement.
+    private HashSet<Uuid> ListHeld() =>
+        _hold.SelectHeld(
+            owner.Segments!.All.Where(segment =>
+                segment.Series != owner.Catalog.Series && !owner.Abandoned.Contains(segment.Id) && !owner.Damaged.Contains(segment.Id)
+            )
+        );
 
     private IEnumerable<RemoteSegment> FindUnneeded()
     {
@@ -67,12 +75,13 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
             .Min();
 
         var cleanup = state.Config.RemoteCleanup;
+        var held = ListHeld();
 
         // A segment from a later epoch shows that this leader is deposed, and its offsets may belong to another history.
         return owner.Segments!.All.Where(segment =>
             segment.Id != uploader.Current?.Id
             && segment.LastEpoch <= state.LeaderEpoch
-            && !(segment.State == RemoteSegmentState.DeleteStarted && IsHeld(segment))
+            && !held.Contains(segment.Id)
             && (
                 segment.State == RemoteSegmentState.DeleteStarted
                 || cleanup == RemoteCleanup.All

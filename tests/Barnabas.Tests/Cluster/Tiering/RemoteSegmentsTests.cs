@@ -62,6 +62,15 @@ public sealed class RemoteSegmentsTests
         Assert.Equal(100, RemoteMetadataState.FromSnapshot(_state.CreateSnapshot()).GetSegments(Partition).DeletedEnd);
     }
 
+    [Fact]
+    public void Time_of_a_deletion_outlasts_a_repeated_record_and_a_snapshot()
+    {
+        var deleted = Finish(0, 100) with { State = RemoteSegmentState.DeleteStarted };
+        Array.ForEach([5, 9], ms => _state.Replay(RemoteSegmentCodec.CreateBatch([deleted], 1, ms), (_, error) => throw error));
+
+        Assert.Equal(5, RemoteMetadataState.FromSnapshot(_state.CreateSnapshot()).GetSegments(Partition).All[0].ChangedMs);
+    }
+
     private RemoteSegment Start(long start, long end) =>
         Write(
             new(Partition, new Uuid(3, ++_lastId), start, end, [new(0, start)]) { SizeBytes = 1, MaxTimestampMs = 1 },

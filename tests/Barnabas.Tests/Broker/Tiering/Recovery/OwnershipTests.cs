@@ -4,9 +4,12 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Tiering.Backups;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Cluster.Tiering;
+using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Broker.Tiering.Restoring;
 using Barnabas.Tests.Cluster.StateMachines;
 
@@ -218,38 +221,124 @@ public sealed class OwnershipTests : RestoredNodes
         Assert.Equal(kept, Assert.Single(generations.List(), each => each.TimeMs < HourMs).Name);
     }
 
-    [Fact]
-    public async Task Records_that_a_fresh_copy_trims_return_with_the_ownership()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Records_that_a_fresh_copy_removes_return_with_the_ownership_after_six_days(bool lowersRetention)
     {
         await StartWithHistoryAsync();
         await Node.Stop();
-        var copy = CreateCopy($"{DeletedRetention} remote.log.manager.task.interval.ms=500");
+        var time = new SkippingTime { MovesWallClock = true };
+        var copy = CreateCopy(DeletedRetention);
+        copy.Time = time;
         await copy.Start();
         var copied = new TieredPartition(() => copy.Port);
-        copied.Write("xy");
-        Polling.Until(() => copied.UploadedEnd == 8);
-
-        // Segments are deleted in order, and the copy's own upload is not kept.
-        var own = ListObjects(".log")[^1];
-        copied.DeleteBefore(8);
-        Polling.Until(() => !File.Exists(own));
+        RemoveUploads(end: 8);
+        await copy.Stop();
+        await copy.Start();
+        time.Skip(seconds: 6 * 86_400);
+        RemoveUploads(end: 10);
         await copy.Stop();
         await Node.Start();
         Transfer(Node);
 
-        Assert.Equal("abcdefg", Partition.Read());
+        Assert.Equal((3, "abcdefg"), (ListObjects(".log").Length, Partition.Read()));
         await AwaitCatalogAsync(catalog => catalog is { StartOffset: 0, IsForeign: false });
+
+        // Segments are deleted in order, and the copy's own upload is not kept.
+        void RemoveUploads(long end)
+        {
+            copy.Set(2, "t", "retention.bytes", "-1");
+            copied.Write("xy");
+            Polling.Until(() => copied.UploadedEnd == end);
+            var own = ListObjects(".log")[^1];
+            if (lowersRetention)
+            {
+                copy.Set(2, "t", "retention.bytes", "1");
+            }
+            else
+            {
+                copied.DeleteBefore(end);
+            }
+
+            Polling.Until(() => !File.Exists(own));
+        }
     }
 
     [Fact]
-    public async Task Trimmed_segments_are_deleted_once_the_broker_has_run_for_a_while()
+    public async Task Restarts_neither_shorten_nor_extend_the_retention_of_trimmed_segments()
     {
-        await StartWithHistoryAsync(DeletedRetention);
+        var time = new SkippingTime { MovesWallClock = true };
+        Node.Time = time;
+        await StartWithHistoryAsync($"{DeletedRetention}={HourMs}");
         await RestartAsync();
-
+        time.Skip(seconds: 4000);
         Polling.Until(() => Partition.DeleteBefore(6) == ErrorCode.None);
+        Polling.Until(() => FindSegments(Node)?.DeletedEnd == 6);
+        time.Skip(seconds: 2000);
+        await RestartAsync();
+        AwaitRounds();
+        Assert.Equal(9, ListObjects().Length);
 
+        time.Skip(seconds: 2000);
         Polling.Until(() => ListObjects() is []);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Deletion_by_a_clock_that_was_ahead_ends_after_one_period(bool isTopicLost)
+    {
+        var time = new SkippingTime();
+        Node.Time = time;
+        await StartWithHistoryAsync($"{DeletedRetention}={HourMs}");
+        var first = FindSegments(Node)!.All[0];
+        var attempt = first with
+        {
+            Id = new(1, 1),
+            Partition = isTopicLost ? new("lost", new(1, 1), 0) : first.Partition,
+            State = RemoteSegmentState.CopyStarted,
+        };
+        RemoteSegment[] records = [attempt with { Id = new(1, 2) }, attempt, attempt with { State = RemoteSegmentState.DeleteStarted }];
+        GetPartition(MetadataTopic).Produce(RemoteSegmentCodec.CreateBatch(records, 1, TieredPartition.NowMs + (HourMs / 2)));
+        AwaitRounds();
+        Assert.Equal(0, Store.Count("Delete", ".log"));
+
+        // The wall clock does not follow, so only the monotonic time can end the period.
+        Polling.Until(() =>
+        {
+            time.Skip(seconds: 600);
+            AwaitRounds();
+            return Store.Count("Delete", $"{attempt.Id}") > 0;
+        });
+    }
+
+    [Fact]
+    public async Task Copy_does_not_adopt_a_store_without_tokens_before_it_has_opened_its_logs()
+    {
+        var id = await StartWithHistoryAsync();
+        AwaitBackup();
+        await Node.Stop();
+        OpenBackups().Write(1, OpenBackups().Find(1)! with { HasToken = false, Logs = [new(id, 0, 9)] });
+        var copy = CreateCopy();
+        File.Delete(Assert.Single(Directory.GetFiles(copy.Data, "*cleanshutdown")));
+        var released = new TaskCompletionSource();
+        copy.Disk = new FaultyDisk(copy.Disk)
+        {
+            BeforeRead = path => (path.EndsWith($"{6:D20}.log", StringComparison.Ordinal) ? released.Task : Task.CompletedTask).Wait(),
+        };
+
+        var starting = Task.Run(copy.Start);
+        try
+        {
+            Polling.Until(() => copy.Log.Contains("until it has opened its logs") || OtherChanges > 0);
+        }
+        finally
+        {
+            released.SetResult();
+            await starting;
+        }
+
+        Assert.Equal(0, OtherChanges);
+        AwaitToken(copy);
     }
 
     [Fact]
@@ -286,6 +375,8 @@ public sealed class OwnershipTests : RestoredNodes
 
         Assert.Equal("bcdefgh", Partition.Read());
     }
+
+    private static RemoteSegments? FindSegments(TestNode node) => node.Replicas.Find("t", 0)?.Extensions.Find<TieredReplica>()?.Segments;
 
     private BackupGenerations OpenGenerations() =>
         new(Store, new(BrokerConfig.FromSettings()), new FileInfo(FindBackup()).Directory!.Parent!.Name);

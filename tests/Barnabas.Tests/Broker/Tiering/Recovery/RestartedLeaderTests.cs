@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Barnabas.Client;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
@@ -10,6 +11,8 @@ namespace Barnabas.Tests.Broker.Tiering.Recovery;
 [Trait("Category", "Slow")]
 public sealed class RestartedLeaderTests : RestoredNodes
 {
+    private const string RecoveryTimeout = "barnabas.tier.leader.recovery.timeout.ms";
+
     [Theory]
     [InlineData(false), InlineData(true)]
     public async Task Crashed_node_leads_its_full_and_empty_partitions_without_the_store(bool hangs)
@@ -75,6 +78,73 @@ public sealed class RestartedLeaderTests : RestoredNodes
         await second.Start();
 
         Assert.Equal((10, "defghijX"), (moved.Write("X"), moved.Read()));
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Uploads_after_a_snapshot_that_starts_without_the_store_are_reported_kept_and_restored(bool crashesAgain)
+    {
+        await StartSnapshotWithoutStoreAsync(timeoutMs: 0);
+        Assert.Equal(7, Partition.Write("X"));
+        await (crashesAgain ? CrashAsync(Node) : Task.CompletedTask);
+        Store.Heal();
+        Configure(Node, RecoveryTimeout);
+        await (crashesAgain ? Node.Start() : Task.CompletedTask);
+
+        Polling.Until(() => Node.Log.Contains("records of t-0 up to offset 9 that the leader's log lacks"));
+        await RestartAsync();
+        var advice = Polling.Retry(() => Regex.Match(Run("tier status").Errors, "--history ([^']+)'"), match => !match.Success);
+        Assert.Contains("--history", Run("doctor").Output);
+        Partition.Write("YZUVW");
+        Polling.Until(() => Partition.LocalStart == 12);
+        var last = ListObjects(".log")[^1];
+        Partition.DeleteBefore(12);
+        Polling.Until(() => !File.Exists(last));
+        await LoseDisksAsync();
+        Directory.Delete(Node.At("metadata"), recursive: true);
+        await RestoreAsync("--history", advice.Groups[1].Value);
+
+        Assert.Equal("ghij", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Deletion_in_an_abandoned_history_does_not_apply_to_later_records()
+    {
+        await StartSnapshotWithoutStoreAsync(timeoutMs: 0, trimmedEnd: 9);
+        Partition.Write("X");
+        await CrashAsync(Node);
+        Store.Heal();
+        Configure(Node, $"{RecoveryTimeout}=-1");
+
+        await Node.Start();
+
+        Assert.Equal((8, "XY"), (Partition.Write("Y"), Partition.Read(from: 7)));
+    }
+
+    [ConfigKey("barnabas.tier.leader.recovery.timeout.ms")]
+    [Theory]
+    [InlineData(true, 10), InlineData(false, 7)]
+    public async Task Snapshot_without_a_timeout_waits_until_the_store_returns_or_the_operator_sets_one(bool returns, long offset)
+    {
+        var time = new SkippingTime();
+        Node.Time = time;
+        await StartSnapshotWithoutStoreAsync(timeoutMs: -1);
+        AwaitFailure("recovering the leader of t-0");
+        time.Skip(seconds: 6);
+        var count = Store.Count("List");
+        Polling.Until(() => Store.Count("List") > count + 50);
+        Assert.True(Node.Replicas.Find("t", 0)!.IsRecovering);
+
+        if (returns)
+        {
+            Store.Heal();
+        }
+        else
+        {
+            Assert.Equal(0, Run($"config set broker all {RecoveryTimeout}=1").Code);
+        }
+
+        Assert.Equal(offset, Partition.Write("X"));
     }
 
     [Theory]
@@ -147,8 +217,17 @@ public sealed class RestartedLeaderTests : RestoredNodes
         File.Delete(Assert.Single(Directory.GetFiles(node.Data, "*cleanshutdown")));
     }
 
-    // Leaves the node stopped with "abcdefg", after it has uploaded up to "j" and deleted "abc".
-    private async Task ReturnToSnapshotAsync(TestNode node, string folder = "data")
+    // The controller keeps its current metadata, so the cluster still owns the store.
+    private async Task StartSnapshotWithoutStoreAsync(int timeoutMs, long trimmedEnd = 3)
+    {
+        await StartWithHistoryAsync($"metadata.log.dir={Node.At("metadata")} {RecoveryTimeout}={timeoutMs}");
+        await ReturnToSnapshotAsync(Node, trimmedEnd: trimmedEnd);
+        Store.Fail();
+        await Node.Start();
+    }
+
+    // Leaves the node stopped with "abcdefg", after it has uploaded up to "j" and, by default, deleted "abc".
+    private async Task ReturnToSnapshotAsync(TestNode node, string folder = "data", long trimmedEnd = 3)
     {
         var partition = new TieredPartition(() => node.Port);
         await node.Stop();
@@ -156,8 +235,8 @@ public sealed class RestartedLeaderTests : RestoredNodes
         await node.Start();
         partition.Write("hijk");
         Polling.Until(() => partition.LocalStart == 10);
-        partition.DeleteBefore(3);
-        await AwaitCatalogAsync(catalog => catalog.StartOffset == 3);
+        partition.DeleteBefore(trimmedEnd);
+        await AwaitCatalogAsync(catalog => catalog.StartOffset == trimmedEnd);
         await CloseAdminAsync();
         await node.Stop();
         Directory.Delete(node.At(folder), recursive: true);
