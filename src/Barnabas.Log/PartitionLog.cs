@@ -638,7 +638,7 @@ public sealed class PartitionLog
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
-            Truncation.DeleteEpochs(_disk, DirectoryPath);
+            Truncation.ClearEpochs(_disk, DirectoryPath);
             var newSegment = Truncation.Restart(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs);
             _logStart = newStart;
             _highWatermark = newStart;
@@ -658,7 +658,7 @@ public sealed class PartitionLog
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
-            var newSegment = prefix.Install(_disk, _writer.Segments, nowMs);
+            var newSegment = prefix.Install(_disk, _writer.Segments, _epochs, nowMs);
             _logStart = _isTiered ? prefix.StartOffset : prefix.EndOffset;
             _highWatermark = prefix.EndOffset;
             _producers = new ProducerStates();

@@ -119,13 +119,13 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
         }
     }
 
-    // The offsets of a compacted range say nothing about its size.
+    // The offsets of a compacted range say nothing about its size, and a tiered range includes remote records.
     private long EstimateSize(MissingRange missing)
     {
         var view = replica.View;
         var bytesPerOffset = view.SizeBytes / Math.Max(1, view.LogEndOffset - view.FirstSegmentOffset);
-        return missing.IsInferred && !replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
-            ? bytesPerOffset * (missing.NextOffset - missing.FirstOffset)
+        return missing.IsInferred && replica.State.Config.Tiering is null && !replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
+            ? bytesPerOffset * Math.Max(0, missing.NextOffset - Math.Max(missing.FirstOffset, view.LogStartOffset))
             : missing.SizeBytes;
     }
 

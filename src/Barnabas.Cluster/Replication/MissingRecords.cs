@@ -41,7 +41,7 @@ internal static class MissingRecords
     public static void OnOutOfRange(Replica follower, long leaderStartOffset, RemotePrefix? remote)
     {
         var nextOffset = follower.Log.Missing!.NextOffset;
-        var isUploaded = remote?.EndOffset >= nextOffset && nextOffset == follower.View.FirstSegmentOffset;
+        var isUploaded = remote?.EndOffset >= nextOffset && CanBeRemote(follower.View, nextOffset);
         follower.Log.AdvanceLogStart(Math.Min(leaderStartOffset, follower.View.HighWatermark));
         Decide(follower, isShared: isUploaded || leaderStartOffset >= nextOffset);
     }
@@ -57,7 +57,7 @@ internal static class MissingRecords
         var gaps = Array.ConvertAll(followerIds, id => GetGap(leader, id));
         var sharedEnd = gaps.Select(gap => gap.First >= 0 && gap.First <= first ? gap.Next : first).Append(next).Min();
         var isUploaded =
-            view.HasRemotePrefix && next == view.FirstSegmentOffset && PartitionReader.FindRemote(leader)?.FindUploadedEnd(view) >= next;
+            view.HasRemotePrefix && CanBeRemote(view, next) && PartitionReader.FindRemote(leader)?.FindUploadedEnd(view) >= next;
         if (first >= next || sharedEnd == next || isUploaded)
         {
             leader.Log.AcceptMissing();
@@ -74,6 +74,10 @@ internal static class MissingRecords
 
         leader.Touch();
     }
+
+    // Without the epochs of its remote records, a log would start at its first segment, and delete those records as a leader.
+    private static bool CanBeRemote(LogView view, long nextOffset) =>
+        nextOffset == view.FirstSegmentOffset && view.Epochs.GetEpochAt(nextOffset - 1) >= 0;
 
     // Returns the first offsets that a follower lacks. They begin at -1 until it has fetched.
     private static (long First, long Next) GetGap(Replica leader, int followerId)

@@ -99,7 +99,7 @@ public sealed class SwapJob
     private void RenameFiles()
     {
         DeleteLeftovers();
-        _markedNextOffset ??= _group.Old.Max(segment => segment.SealMarker?.NextOffset);
+        _markedNextOffset ??= _group.Old[^1].SealMarker?.NextOffset;
         SealMarker.Remove(_group.Old);
 
         // The markers that compaction relied on must be durable before any record is deleted because of them.

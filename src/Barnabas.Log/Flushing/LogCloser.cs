@@ -55,7 +55,7 @@ internal sealed class LogCloser(LoadedLog loaded)
         }
 
         // Opening a log drops an epoch without batches, so such an epoch is no reason to write the file.
-        if (StoredEpochs is null ? !isOmitted : !HaveSameBatches(StoredEpochs, epochs, log.LogEndOffset))
+        if (StoredEpochs is null ? !isOmitted || active.BaseOffset > 0 : !HaveSameBatches(StoredEpochs, epochs, log.LogEndOffset))
         {
             batch.Replace(Path.Join(log.DirectoryPath, SegmentNames.LeaderEpochs), epochs.ToBytes());
         }

@@ -57,7 +57,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var listing = PartitionDirectoryRepair.Run(_disk, _directory, out _corruptSwaps, out var unrepaired);
         var baseOffsets = ListBaseOffsets(listing);
         var snapshots = ProducerReplay.FindSnapshots(listing);
-        _inventory = new SegmentInventory(_directory, listing);
+        _inventory = new SegmentInventory(_directory, listing, baseOffsets);
         _recoveryPoint = Math.Max(request.RecoveryPoint, _inventory.FindFlushedEnd(baseOffsets));
         LoadEpochs();
         for (var i = 0; i < baseOffsets.Count; i++)
@@ -68,14 +68,14 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
-        InferLosses(unrepaired);
+        InferLosses(unrepaired, snapshots);
         _lostEnd = _inventory.Attach(_disk, _segments, request.LogStartOffset);
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset(snapshots) : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
-            if (request is { IsReplicated: true, Config.Tiering: null })
+            if (request.IsReplicated && logStart > 0)
             {
-                Truncation.DeleteEpochs(_disk, _directory);
+                SmallFile.Replace(_disk, Path.Join(_directory, SegmentNames.LeaderEpochs), LeaderEpochs.Empty.ToBytes());
                 _storedEpochs = LeaderEpochs.Empty;
             }
 
@@ -104,7 +104,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     // Kafka and earlier releases keep no markers, and an operator may delete them together with the segments.
-    private void InferLosses(IReadOnlyList<DiskEntry> unrepaired)
+    private void InferLosses(IReadOnlyList<DiskEntry> unrepaired, List<long> snapshots)
     {
         if (!request.IsReplicated || _segments is not [var first, ..])
         {
@@ -112,7 +112,15 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
 
         var start = Math.Max(request.LogStartOffset, _storedEpochs.Entries is [var oldest, ..] ? oldest.StartOffset : first.BaseOffset);
-        if (request.Config.RemoteCleanup == RemoteCleanup.None && !unrepaired.Any(IsInterruptedDeletion))
+
+        // Local retention keeps this snapshot. A deletion by age removes it before the marker of the previous segment.
+        var isUploaded = request.Config.RemoteCleanup != RemoteCleanup.None && snapshots.Contains(first.BaseOffset);
+        if (!_indexes.Contains(SegmentNames.LeaderEpochs))
+        {
+            // The file is written before a log gives up its first segment.
+            _inventory.InferLostStart(first, request.LogStartOffset);
+        }
+        else if (!isUploaded && !unrepaired.Any(IsInterruptedDeletion))
         {
             _inventory.InferLostStart(first, start);
         }
@@ -133,8 +141,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     // log extends below its segments, which the checkpoint of the log directory cannot: that is written only periodically.
     private long FindEarliestOffset(List<long> snapshots)
     {
-        var first = _segments[0].FirstExpectedOffset;
-        if (request.Config.Tiering is null || first <= request.LogStartOffset)
+        var (first, localStart) = (_segments[0].FirstExpectedOffset, _segments[0].BaseOffset);
+        if (request.Config.Tiering is null || localStart <= request.LogStartOffset)
         {
             return first;
         }
@@ -147,9 +155,9 @@ internal sealed class LogLoader(LogOpenRequest request)
         // Every log with remote records has this snapshot, and a history whose file is not empty.
         var path = Path.Join(_directory, SegmentNames.LeaderEpochs);
         var isLost = _isEpochFileInvalid || !_indexes.Contains(SegmentNames.LeaderEpochs) || SmallFile.Read(_disk, path).Length == 0;
-        return isLost && snapshots.Contains(first)
+        return isLost && snapshots.Contains(localStart)
             ? throw new CorruptLogException(
-                $"{path} is missing or invalid, and cannot be rebuilt, because the records before offset {first} may be in tiered "
+                $"{path} is missing or invalid, and cannot be rebuilt, because the records before offset {localStart} may be in tiered "
                     + "storage. Restore the file, or move the partition's directory elsewhere if another replica is in the ISR"
             )
             : first;

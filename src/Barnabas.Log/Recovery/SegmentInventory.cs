@@ -14,13 +14,24 @@ internal sealed class SegmentInventory
     private readonly List<SealMarker> _damaged;
     private readonly Dictionary<long, long> _validEnds = [];
 
-    internal SegmentInventory(string directory, IReadOnlyList<DiskEntry> listing)
+    internal SegmentInventory(string directory, IReadOnlyList<DiskEntry> listing, List<long> baseOffsets)
     {
         _markers = [.. listing.Select(entry => SealMarker.Parse(directory, entry)).OfType<SealMarker>()];
         var sizes = _markers.Count == 0 ? [] : listing.ToDictionary(entry => entry.Name, entry => entry.Length);
         _damaged = _markers.FindAll(marker =>
             sizes.GetValueOrDefault(SegmentNames.GetName(marker.BaseOffset, SegmentNames.Data)) < marker.SizeBytes
         );
+
+        // A marker also proves that the next segment existed, because compaction keeps the base offset of a group. It stands in for
+        // that segment's marker.
+        var known = baseOffsets.Concat(_markers.Select(marker => marker.BaseOffset)).ToHashSet();
+        foreach (var marker in _markers.FindAll(each => !known.Contains(each.NextOffset) && !each.IsInferred && !_damaged.Contains(each)))
+        {
+            if (baseOffsets.Find(offset => offset > marker.BaseOffset) is var next && next > marker.NextOffset)
+            {
+                AddDamaged(new SealMarker(marker.Path, marker.NextOffset, next, SealMarker.UnknownSize));
+            }
+        }
     }
 
     /// <summary>Returns whether a segment is absent, or smaller than it was when it was flushed.</summary>
@@ -46,21 +57,24 @@ internal sealed class SegmentInventory
     /// <summary>Marks the gap between the offset at which the log is known to start and its first segment.</summary>
     internal void InferLostStart(Segment first, long startOffset) => Infer(previousOffset: 0, startOffset, first);
 
-    /// <summary>Marks the gaps between flushed segments that end above an offset, unless markers or compaction explain them.</summary>
+    /// <summary>Marks the gaps that follow flushed, unmarked segments and end above an offset, unless compaction explains them.</summary>
     internal void InferGaps(List<Segment> segments, long startOffset)
     {
         foreach (var (segment, next) in segments.Zip(segments.Skip(1)).Reverse())
         {
-            if (_validEnds.TryGetValue(segment.BaseOffset, out var end) && Math.Max(end, startOffset) < next.BaseOffset)
+            if (
+                _validEnds.TryGetValue(segment.BaseOffset, out var end)
+                && Math.Max(end, startOffset) < next.BaseOffset
+                && !_markers.Exists(each => each.BaseOffset == segment.BaseOffset && !each.IsInferred)
+            )
             {
-                var marker = _markers.Find(each => each.BaseOffset == segment.BaseOffset && !each.IsInferred);
-                if (marker is null && (IsSparse(segment) || IsSparse(next)))
+                if (IsSparse(segment) || IsSparse(next))
                 {
                     // A copy of a compacted log has no cleaner checkpoint. Compaction has also covered all earlier segments.
                     return;
                 }
 
-                Infer(segment.BaseOffset, Math.Max(end, marker?.NextOffset ?? 0), next);
+                Infer(segment.BaseOffset, end, next);
             }
         }
     }
@@ -124,9 +138,13 @@ internal sealed class SegmentInventory
     {
         if (firstOffset < next.BaseOffset && !_damaged.Exists(each => each.BaseOffset >= previousOffset && each.BaseOffset <= firstOffset))
         {
-            var marker = SealMarker.CreateInferred(firstOffset, next);
-            _markers.Add(marker);
-            _damaged.Add(marker);
+            AddDamaged(SealMarker.CreateInferred(firstOffset, next));
         }
+    }
+
+    private void AddDamaged(SealMarker marker)
+    {
+        _markers.Add(marker);
+        _damaged.Add(marker);
     }
 }

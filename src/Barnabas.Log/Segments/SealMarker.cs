@@ -17,8 +17,8 @@ internal sealed record SealMarker(string Path, long BaseOffset, long NextOffset,
     /// <summary>The start of every marker's name.</summary>
     internal const string Prefix = "sealed.";
 
-    // No batch is this small.
-    private const int UnknownSize = 1;
+    /// <summary>The size of an inferred marker. No batch is this small.</summary>
+    internal const int UnknownSize = 1;
 
     /// <summary>Whether the marker stands for an unexplained gap, instead of a segment that is known to have existed.</summary>
     internal bool IsInferred => SizeBytes == UnknownSize;

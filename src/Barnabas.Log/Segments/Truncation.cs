@@ -117,9 +117,14 @@ internal static class Truncation
     }
 
     /// <summary>
-    /// Deletes the epoch history before a <see cref="Restart"/>. After a crash, it would suggest that the old segments are missing.
+    /// Empties the epoch checkpoint before a <see cref="Restart"/>, which needs no free space. After a crash, both the old history and an
+    /// absent file would suggest that segments are missing.
     /// </summary>
-    internal static void DeleteEpochs(IDisk disk, string directory) => disk.Delete(Path.Join(directory, SegmentNames.LeaderEpochs));
+    internal static void ClearEpochs(IDisk disk, string directory)
+    {
+        using var file = disk.Open(Path.Join(directory, SegmentNames.LeaderEpochs), FileOpen.CreateOrTruncate);
+        file.Sync();
+    }
 
     internal static void DeleteSnapshotsAbove(IDisk disk, string directory, long offset)
     {

@@ -84,10 +84,13 @@ public sealed class RemotePrefix
     /// log at the start offset, or the new log. The segment moves by renames, because two segments would make the offsets between them look
     /// like a gap without records. The old files stay open for the caller to release.
     /// </summary>
-    internal Segment Install(IDisk disk, Segment[] segments, long nowMs)
+    internal Segment Install(IDisk disk, Segment[] segments, LeaderEpochs oldEpochs, long nowMs)
     {
         var directory = segments[0].Directory;
         Truncation.Truncate(disk, segments, segments[0].BaseOffset);
+
+        // After a crash, an absent or earlier history would suggest that segments are missing before the start offset.
+        SmallFile.Replace(disk, Path.Join(directory, SegmentNames.LeaderEpochs), oldEpochs.StartingAt(StartOffset).ToBytes());
         MoveSegment(segments[0].BaseOffset, StartOffset);
         Truncation.DeleteSnapshotsAbove(disk, directory, -1);
         SmallFile.Replace(disk, Path.Join(directory, SegmentNames.LeaderEpochs), Epochs.ToBytes());

@@ -167,10 +167,13 @@ public sealed class CompactionCrashTests
                     Config = Config,
                     NowMs = _nowMs,
                     RecoveryPoint = IsFilled ? 1000 : 0,
+                    IsReplicated = true,
                 }
             );
             Assert.Empty(opened.Report.CorruptRanges);
+            Assert.Empty(opened.Report.Missing);
             _log = opened.Log;
+            _log.MarkSegments();
             _log.Publish(_log.LogEndOffset);
         }
 

@@ -85,7 +85,7 @@ internal sealed class DirectoryScript(SimDisk disk)
             directory.ClearCleanShutdown();
             foreach (var found in directory.Partitions)
             {
-                directory.OpenLog(found, Config, _nowMs);
+                directory.OpenLog(found, Config, _nowMs, isReplicated: true);
             }
         }
     }
@@ -97,7 +97,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         {
             using var directory = LogDirectory.Open(disk, Root, new Uuid(1, 1));
             directory.ClearCleanShutdown();
-            var logs = directory.Partitions.Select(found => directory.OpenLog(found, Config, _nowMs).Log).ToList();
+            var logs = directory.Partitions.Select(found => directory.OpenLog(found, Config, _nowMs, isReplicated: true).Log).ToList();
             logs.ForEach(log => log.Close());
             directory.RecoveryPoints.Write([.. logs.Select(log => new PartitionOffset(log.Partition, log.RecoveryPoint))]);
             _mayBeClean = true;
@@ -124,8 +124,9 @@ internal sealed class DirectoryScript(SimDisk disk)
             Assert.True(topic is not null, $"{found.Partition} was deleted");
             if (topic.Id == found.TopicId)
             {
-                var opened = directory.OpenLog(found, Config, _nowMs);
+                var opened = directory.OpenLog(found, Config, _nowMs, isReplicated: true);
                 Assert.True(opened.Report.CorruptRanges.Count == 0, $"{found.Partition} is reported as corrupt: {opened.Report}");
+                Assert.True(opened.Log is { Missing: null, HasLostEnd: false }, $"{found.Partition} is reported as incomplete");
                 topic.Verify(opened.Log, isPowerLoss && (!directory.WasClean || _mayHaveLostTail));
             }
             else
@@ -158,7 +159,8 @@ internal sealed class DirectoryScript(SimDisk disk)
         foreach (var found in _directory.Partitions)
         {
             var topic = _topics[found.Partition.Topic];
-            topic.Log = _directory.OpenLog(found, Config, _nowMs).Log;
+            topic.Log = _directory.OpenLog(found, Config, _nowMs, isReplicated: true).Log;
+            topic.Log.MarkSegments();
             topic.Log.Publish(topic.Log.LogEndOffset);
         }
     }
@@ -168,6 +170,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         // From here on, the old topic's directory must not reappear, and the new topic's directory may exist.
         var topic = _topics[name] = new ScriptedLog(name, _ids.NextUuid());
         topic.Log = _directory!.CreateLog(topic.Partition, topic.Id, Config, _nowMs).Log;
+        topic.Log.MarkSegments();
         topic.IsCreated = true;
         return topic;
     }

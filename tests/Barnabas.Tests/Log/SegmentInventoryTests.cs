@@ -1,6 +1,9 @@
+using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Tiering;
 using Barnabas.Protocol.Records;
+using Barnabas.Tests.Broker.Platform;
+using Barnabas.Tests.Corruption;
 
 namespace Barnabas.Tests.Log;
 
@@ -33,6 +36,89 @@ public sealed class SegmentInventoryTests : IDisposable
         _log.Config = Tiered;
         var log = _log.ReopenClean().Log;
         Assert.Equal((0, segment, segment + 2), (log.View.LogStartOffset, log.Missing?.FirstOffset, log.Missing?.NextOffset));
+    }
+
+    [Theory, InlineData(CleanupPolicy.Compact, true), InlineData(CleanupPolicy.Compact, false)]
+    [InlineData(CleanupPolicy.Delete, true), InlineData(CleanupPolicy.Delete, false)]
+    public void Previous_marker_proves_a_loss_until_it_is_accepted(CleanupPolicy policy, bool isClean)
+    {
+        Delete("*02.*", "sealed.2.*");
+        (_log.Config, _log.TruncatesAtHole) = (LogConfig.Default with { Cleanup = policy }, true);
+        var log = _log.Open(isClean, firstDirty: 6).Log;
+        Assert.Equal((2, 4, 7), (log.Missing?.FirstOffset, log.Missing?.NextOffset, log.LogEndOffset));
+        log.MarkSegments();
+        Assert.Equal(2, _log.ReopenClean().Log.Missing?.FirstOffset);
+        _log.Log.MarkSegments();
+        _log.Log.AcceptMissing();
+        Assert.Null(_log.ReopenClean().Log.Missing);
+    }
+
+    [Theory, InlineData(false, false), InlineData(true, false), InlineData(true, true)]
+    public void Loss_of_the_oldest_files_is_found_with_and_without_the_epoch_file(bool wasTiered, bool isTiered)
+    {
+        _log.Config = wasTiered ? Tiered with { Tiering = isTiered ? new() : null } : LogConfig.Default;
+        foreach (var files in (string[])["*00.*", "leader-epoch-checkpoint"])
+        {
+            Delete(files, "*02.snapshot", "sealed.0.*");
+            var log = _log.Open().Log;
+            Assert.Equal((0, 0, 2), (log.View.LogStartOffset, log.Missing?.FirstOffset, log.Missing?.NextOffset));
+            log.Abandon();
+        }
+    }
+
+    [Fact]
+    public void Tiered_log_with_the_snapshot_of_its_local_start_needs_only_its_epoch_file()
+    {
+        Delete("*00.*", "sealed.*");
+        _log.Config = Tiered;
+        Assert.Null(Open().Missing);
+        _log.Log.Close();
+        Delete("leader-epoch-checkpoint");
+        Assert.Throws<CorruptLogException>(Open);
+    }
+
+    [Fact]
+    public void Small_log_remembers_its_accepted_start()
+    {
+        Delete("*00.log", "*02.log", "*04.log", "*index", "sealed.*", "leader-epoch-checkpoint");
+        Assert.Equal(0, Open().Missing?.FirstOffset);
+        _log.Log.AcceptMissing();
+        PartitionLog.CloseAll([_log.Log], omitsSmallIndexes: true);
+        Assert.Null(Open().Missing);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Crash_after_a_restart_at_the_checkpointed_start_is_no_loss(bool isTiered)
+    {
+        _log.Config = isTiered ? Tiered : LogConfig.Default;
+        _log.Open(logStart: 20);
+        Assert.Null(_log.ReopenAfterCrash().Log.Missing);
+    }
+
+    [Fact]
+    public void Crash_at_any_point_of_a_tiered_full_truncation_is_no_loss()
+    {
+        for (var (failingCall, isDone) = (1, false); !isDone; failingCall++)
+        {
+            var (disk, calls) = (new FaultyDisk(new MemoryDisk()), 0);
+            using var log = new LogFixture
+            {
+                Disk = disk,
+                Config = Tiered,
+                IsReplicated = true,
+            };
+            log.Append();
+            disk.Before = (_, _) =>
+            {
+                if (++calls == failingCall)
+                {
+                    throw new IOException("crash");
+                }
+            };
+            isDone = Xunit.Record.Exception(() => log.Log.TruncateFully(20, log.NowMs)) is not IOException;
+            disk.Before = null;
+            Assert.Null(log.ReopenAfterCrash().Log.Missing);
+        }
     }
 
     [Fact]

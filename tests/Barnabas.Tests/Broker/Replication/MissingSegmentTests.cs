@@ -128,6 +128,26 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         AssertReplicas(All);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Replica_without_its_oldest_files_and_its_epochs_is_copied_again(bool isTiered)
+    {
+        await (isTiered ? StartTieredAsync() : StartAsync());
+        await _leader.Stop();
+        Damage(_leader, 0);
+        DeleteMarkers(_leader);
+        Array.ForEach([.. GetFiles(_leader, "*02.snapshot"), .. GetFiles(_leader, "leader-epoch-checkpoint")], File.Delete);
+        if (isTiered)
+        {
+            SetTopic("local.retention.bytes", "1");
+            Polling.Until(() => _follower.Replicas.Find("t", 0)!.View.FirstSegmentOffset == 8);
+        }
+
+        await _leader.Start();
+        Polling.Until(() => Partition.Isr.Length == 2);
+        Assert.Equal(0, _leader.Replicas.Find("t", 0)!.View.Epochs.Entries[0].StartOffset);
+        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+    }
+
     [Fact]
     public async Task Shared_gaps_without_markers_are_compared_once_and_need_no_copy()
     {
