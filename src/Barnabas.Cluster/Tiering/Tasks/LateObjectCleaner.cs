@@ -73,8 +73,9 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         }
 
         // An outdated or failed read only postpones the decision. The deletion of a finished copy finds all its objects.
+        // A deletion that has only started may be waiting for the retention of deleted segments.
         var state = segments.FindState(attempt.Segment);
-        if (state == RemoteSegmentState.CopyStarted)
+        if (state is RemoteSegmentState.CopyStarted or RemoteSegmentState.DeleteStarted)
         {
             Add(_undecided, attempt);
         }

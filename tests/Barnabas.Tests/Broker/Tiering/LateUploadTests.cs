@@ -107,6 +107,30 @@ public sealed class LateUploadTests : TieredNodes
         Assert.Equal(3, ListObjects($"{first.Id}*").Length);
     }
 
+    [Fact]
+    public async Task Last_upload_before_the_deletion_of_its_topic_is_retained()
+    {
+        // While the cleaner hangs on the first attempt, it cannot see that the later uploads finish.
+        Configure(Node, "barnabas.tier.deleted.topic.retention.ms");
+        var first = await StartStalledUploadAsync(".log");
+        RecordDeletion(first);
+        Store.DeniedDeletions = $"{first.Id}";
+        Store.Heal();
+        Store.Stall("Delete", $"{first.Id}");
+        Store.DeniedDeletions = null;
+        Polling.Until(() => Store.Stalled == 1 && Partition.LocalStart == 2);
+        Partition.Write("de");
+        Polling.Until(() => Partition.LocalStart == 4);
+
+        await Admin.Topics.DeleteAsync("t");
+        Polling.Until(() => Directory.Exists(Path.Join(Root, "barnabas/deletions")));
+        Store.Heal();
+        Polling.Until(() => ListObjects($"{first.Id}*") is []);
+        AwaitRounds();
+
+        Assert.Equal(6, ListObjects().Length);
+    }
+
     private async Task<RemoteSegment> StartStalledUploadAsync(string suffix)
     {
         await StartAsync(broker: OneMetadataReplica);
