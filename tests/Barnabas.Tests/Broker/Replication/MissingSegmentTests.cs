@@ -239,6 +239,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         _topic = "__consumer_offsets";
         await CreateAsync("compact", minIsr: 2);
         _controller.CreateTopic("t", 30);
+        Polling.Until(() => _nodes.All(node => node.Running.Core.Metadata.Driver.Publisher.Image.Topics.Find("t") is not null));
         await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
         for (var i = 0; i < 30; i++)
         {
@@ -272,9 +273,11 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Polling.Until(() => CountStrays() >= (_leader.Log.Contains("has no space", StringComparison.Ordinal) ? 1 : 2));
         Assert.Equal(1, CountStrays());
 
-        spareBytes = 10_000;
+        // The first copy may have reached the reserve, after which the directory needs much more free space to accept writes again.
+        spareBytes = 10_000_000;
         Polling.Until(() => CountStrays() == 2);
         AssertReplicas(All);
+        Polling.Until(() => _leader.Running.Core.Broker!.Logs.Directories.All[0].PendingCopyBytes == 0);
 
         int CountStrays() => Directory.GetDirectories(_leader.Data, "*-stray").Length;
     }
