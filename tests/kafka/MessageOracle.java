@@ -16,8 +16,8 @@ import org.apache.kafka.common.protocol.MessageUtil;
 
 /**
  * Checks encoded messages against Kafka's generated classes. Each line of standard input is a JSON object with the fields schema,
- * version, hex and json. The exit code is 1 if any message differs. Kafka's JSON form omits the contents of records fields, so only
- * their bytes are compared.
+ * version, hex and json. The exit code is 1 if any message differs. Kafka's JSON form omits the contents of records fields and
+ * Barnabas's private tagged field, so only their bytes are compared.
  */
 public class MessageOracle {
     private static final ObjectMapper MAPPER = new ObjectMapper();
@@ -53,8 +53,8 @@ public class MessageOracle {
             Message decoded = decode(schema, version, HexFormat.of().parseHex(hex));
             String again = encode(decoded, version);
             if (!again.equals(hex)) return "decoded and encoded again: " + again + " for " + hex;
-            JsonNode json = withoutRecords(line.get("json").deepCopy());
-            JsonNode theirs = withoutRecords(toJson(decoded, version));
+            JsonNode json = withoutOpaqueFields(line.get("json").deepCopy());
+            JsonNode theirs = withoutOpaqueFields(toJson(decoded, version));
             if (!theirs.equals(json)) return "JSON " + theirs + " for " + json;
             if (json.equals(line.get("json")) && !encode(fromJson(schema, version, json), version).equals(hex)) {
                 return "encoded from JSON: " + encode(fromJson(schema, version, json), version) + " for " + hex;
@@ -65,11 +65,11 @@ public class MessageOracle {
         }
     }
 
-    private static JsonNode withoutRecords(JsonNode node) {
+    private static JsonNode withoutOpaqueFields(JsonNode node) {
         if (node instanceof ObjectNode object) {
-            object.remove(Arrays.asList("records", "unalignedRecords"));
+            object.remove(Arrays.asList("records", "unalignedRecords", "logEnds"));
         }
-        node.forEach(MessageOracle::withoutRecords);
+        node.forEach(MessageOracle::withoutOpaqueFields);
         return node;
     }
 

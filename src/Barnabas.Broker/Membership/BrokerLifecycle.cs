@@ -143,6 +143,20 @@ public sealed class BrokerLifecycle(
         HeartbeatUntil(result => result.ShouldShutDown, End);
     }
 
+    /// <summary>
+    /// Describes logs in an extra heartbeat. <paramref name="done"/> runs on the metadata loop, unless the broker is shutting down.
+    /// </summary>
+    public void ReportLogEnds(List<BrokerHeartbeatRequest.LogEnd> logEnds, Action done)
+    {
+        lock (_lock)
+        {
+            if (!_wantsShutDown)
+            {
+                SendHeartbeat((_, _) => done(), logEnds);
+            }
+        }
+    }
+
     /// <summary>Reports a failed log directory.</summary>
     public void ReportOffline(Uuid directory)
     {
@@ -233,7 +247,7 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done)
+    private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done, List<BrokerHeartbeatRequest.LogEnd>? logEnds = null)
     {
         var sentUs = quorum.Dependencies.Clock.MonotonicUs;
         var request = new BrokerHeartbeatRequest
@@ -245,6 +259,7 @@ public sealed class BrokerLifecycle(
             WantShutDown = _wantsShutDown,
             OfflineLogDirs = [.. _offline],
             CordonedLogDirs = [.. _cordoned],
+            LogEnds = logEnds ?? [],
         };
         controller.Send<BrokerHeartbeatResponse>(request, BrokerHeartbeatRequest.HighestVersion, long.MaxValue, (error, result) =>
         {

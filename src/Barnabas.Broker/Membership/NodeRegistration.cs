@@ -8,6 +8,7 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
@@ -127,6 +128,7 @@ internal sealed class NodeRegistration(
                 }),
             ],
         };
+        request.Features.Add(new() { Name = LogEnds.Feature });
         if (TierSettings.IsEnabled(config))
         {
             request.Features.Add(new() { Name = TieredTopics.StoreFeature });

@@ -239,6 +239,7 @@ internal sealed class BrokerStage
             _features = [.. _features, Tiering];
         }
 
+        Logs.Replicas.Changed += new LogEndReporter(Logs.Replicas, lifecycle).OnReplica;
         foreach (var feature in _features)
         {
             Logs.Replicas.Changed += feature.OnReplica;

@@ -64,6 +64,7 @@ internal sealed class MetadataStage
         ) with
         {
             ValidateCapacity = CheckCapacity,
+            Warn = warning => dependencies.Log.Warn("metadata", warning),
             GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
             IgnoresNameCase = directories.Logs.DefaultIfEmpty(directories.Metadata).Any(directory => directory.IgnoresCase),
             IsReservedName = dependencies.Disk.IsReservedName,

@@ -81,6 +81,12 @@ public sealed record ControllerSettings
     /// <summary>broker.session.timeout.ms.</summary>
     public int BrokerSessionTimeoutMs { get; init; } = 9000;
 
+    /// <summary>barnabas.election.comparison.timeout.ms.</summary>
+    public int LogComparisonTimeoutMs { get; init; } = 30_000;
+
+    /// <summary>Warns the operator. Runs on the metadata loop.</summary>
+    public Action<string> Warn { get; init; } = static _ => { };
+
     /// <summary>The delegation token settings, or null if tokens are disabled.</summary>
     public TokenSettings? Tokens { get; init; }
 

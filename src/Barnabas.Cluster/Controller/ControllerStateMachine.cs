@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Controller.Brokers;
+using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
@@ -39,6 +40,9 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <summary>The broker sessions. Empty unless this controller is active.</summary>
     public BrokerSessions Sessions { get; } = new();
 
+    /// <summary>The elections that wait for the replicas' logs. Empty unless this controller is active.</summary>
+    internal LogComparisons LogComparisons { get; } = new();
+
     /// <summary>Whether the log ends inside a metadata transaction that a previous leader did not finish.</summary>
     public bool IsInTransaction => history.IsInTransaction;
 
@@ -67,7 +71,11 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     }
 
     /// <inheritdoc/>
-    public void OnUnloaded(ErrorCode error) => Sessions.Clear();
+    public void OnUnloaded(ErrorCode error)
+    {
+        Sessions.Clear();
+        LogComparisons.Clear();
+    }
 
     /// <summary>
     /// Whether the broker runs in this process. Such a broker lives as long as the controller, so it needs no session or periodic

@@ -51,6 +51,9 @@ public sealed class LocalReplicas
         }
     }
 
+    /// <summary>The owning loop.</summary>
+    public Loop Loop => _dependencies.Loop;
+
     /// <summary>The moves between log directories.</summary>
     public LocalMoves Moves { get; }
 
@@ -61,7 +64,7 @@ public sealed class LocalReplicas
     internal ReplicaPlacer Placer { get; }
 
     /// <summary>The latest applied metadata. Use only on the owning loop.</summary>
-    internal MetadataImage Image => _image;
+    public MetadataImage Image => _image;
 
     /// <summary>The lookup table for request handlers.</summary>
     public ReplicaTable Table { get; } = new();

@@ -48,7 +48,10 @@ public sealed record PartitionImage
     /// <summary>True from an unclean election until the leader reports that it has recovered.</summary>
     public bool IsRecovering { get; init; }
 
-    /// <summary>Whether the leader is known to have succeeded itself, as after a crash of all replicas. Snapshots omit this fact.</summary>
+    /// <summary>Whether the ISR and the ELR are both empty, as after a crash of all replicas.</summary>
+    public bool HasNoCompleteReplica => Isr.IsEmpty && EligibleLeaderReplicas.IsEmpty;
+
+    /// <summary>Whether the leader is known to have the previous leader's log after all replicas crashed. Snapshots omit this.</summary>
     public bool IsReelected { get; private init; }
 
     /// <summary>

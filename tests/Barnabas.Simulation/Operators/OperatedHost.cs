@@ -136,6 +136,9 @@ internal sealed class OperatedHost
         _held = held;
     }
 
+    /// <summary>Lets the next check pass, whatever the node has removed.</summary>
+    public void AllowLoss() => _held = [];
+
     /// <summary>Whether the record was in a partition directory at the last check.</summary>
     public bool Holds(string value) => _held.Contains(value);
 

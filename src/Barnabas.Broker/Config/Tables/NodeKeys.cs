@@ -19,6 +19,8 @@ internal static class NodeKeys
             The interval between a broker's heartbeats to the controller.
         broker.session.timeout.ms | int | 9000 | read-only
             The time without a heartbeat after which the controller fences a broker.
+        barnabas.election.comparison.timeout.ms | int | 30000 | read-only | [0,...]
+            How long the election after a crash of all replicas waits for stopped brokers. Those that recover logs get ten times as long.
         initial.broker.registration.timeout.ms | int | 60000 | read-only
             How long a starting broker retries its registration while another broker holds its ID.
         controlled.shutdown.enable | boolean | true | read-only

@@ -232,9 +232,13 @@ internal sealed class StartupLogLoader(
         }
     }
 
-    // Returns whether another broker has all committed records, because its replica is in the ISR or is an eligible leader replica.
+    // Returns whether another replica decides the log's contents. After a crash of all replicas, that is the last leader, whose place a
+    // longer log must not take if it has a gap.
     private bool CanRefetch(PartitionImage? partition) =>
-        partition is not null && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != dependencies.Config.Broker.NodeId);
+        partition is not null
+        && (partition.HasNoCompleteReplica ? partition.LastKnownElr : partition.Isr.Concat(partition.EligibleLeaderReplicas)).Any(id =>
+            id != dependencies.Config.Broker.NodeId
+        );
 
     private void ReportOffline(PartitionDirectory partition, string reason) =>
         dependencies.Log.Error("recovery", $"{partition.Partition} is offline: {reason}");

@@ -30,6 +30,7 @@ internal static class ControllerSettingsFactory
             IncarnationId = incarnationId,
             ClusterId = clusterId,
             BrokerSessionTimeoutMs = config.Quorum.BrokerSessionTimeoutMs,
+            LogComparisonTimeoutMs = config.Int("barnabas.election.comparison.timeout.ms"),
             DefaultPartitions = config.Logs.Partitions,
             DefaultReplicationFactor = config.Logs.ReplicationFactor,
             InternalTopics = InternalTopicSettings.GetReplication(config),

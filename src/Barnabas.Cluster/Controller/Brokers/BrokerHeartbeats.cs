@@ -38,10 +38,14 @@ public static class BrokerHeartbeats
                 : broker.Directories,
         };
         AddState(broker, after, decision);
+        var changed = image with { Brokers = image.Brokers.Set(after.Id, after) };
         if (image.IsActive(broker.Id) != after.IsActive || after.Directories.Length < broker.Directories.Length)
         {
-            new LeaderElection(image with { Brokers = image.Brokers.Set(after.Id, after) }, stateMachine.Settings).Run(decision);
+            new LeaderElection(changed, stateMachine.Settings).Run(decision);
         }
+
+        stateMachine.LogComparisons.Add(image, broker, request.LogEnds);
+        stateMachine.LogComparisons.Elect(stateMachine, changed, decision);
 
         if (after.IsInControlledShutdown && !broker.IsInControlledShutdown)
         {

@@ -62,11 +62,39 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return true;
     }
 
-    /// <summary>Performs an unclean election, which may lose acknowledged records. Returns false if no replica is available.</summary>
-    public bool ElectUnclean(TopicImage topic, int index, Decision<MetadataRecord> decision)
+    /// <summary>Returns the last known leader if it is available and no replica is known to be complete, or <see cref="NoBroker"/>.</summary>
+    public int FindLastLeader(PartitionImage partition) =>
+        partition.HasNoCompleteReplica ? FindFirstAvailable(partition, partition.LastKnownElr) : NoBroker;
+
+    /// <summary>Returns whether the election is left to <see cref="LogComparisons"/>, although the last leader is available.</summary>
+    public bool ComparesLogs(string topic, PartitionImage partition, int lastLeaderId) =>
+        partition.Replicas.Length > 1
+        && image.Brokers.Find(lastLeaderId) is { } last
+        && LogEnds.AreReportedBy(last)
+        && !AllowsUncleanElection(topic);
+
+    /// <summary>Elects the last known leader, or an available replica whose log continues that leader's.</summary>
+    public void ElectCompared(TopicImage topic, int index, int leaderId, Decision<MetadataRecord> decision)
+    {
+        if (!topic.Partitions[index].LastKnownElr.Contains(leaderId))
+        {
+            // This record tells the brokers that the new leader has merely crashed, and was not out of sync.
+            Add(topic, index, new PartitionChangeRecord { LastKnownElr = [leaderId] }, decision);
+        }
+
+        var isElected = ElectUnclean(topic, index, leaderId, decision);
+        Check.That(isElected);
+    }
+
+    /// <summary>
+    /// Performs an unclean election, which may lose acknowledged records. Unless <paramref name="bestId"/> is <see cref="NoBroker"/>, it
+    /// takes the place of the last known leader. Returns false if no replica is available.
+    /// </summary>
+    public bool ElectUnclean(TopicImage topic, int index, int bestId, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
-        if (ComputeChange(topic.Name, partition, partition, NoBroker, allowUnclean: true) is { Leader: >= 0 } change)
+        var desired = bestId == NoBroker ? partition : partition with { LastKnownElr = [bestId] };
+        if (ComputeChange(topic.Name, partition, desired, NoBroker, allowUnclean: true) is { Leader: >= 0 } change)
         {
             Add(topic, index, change, decision);
             return true;
@@ -172,11 +200,9 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             leader = FindFirstAvailable(partition, partition.EligibleLeaderReplicas);
             if (leader == PartitionImage.NoLeader)
             {
-                // No available replica is known to have all committed records. Prefer the last known leader, which has the most.
-                leader =
-                    partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty
-                        ? FindFirstAvailable(partition, partition.LastKnownElr)
-                        : leader;
+                // No available replica is known to have all committed records. The last known leader had them before it crashed.
+                leader = FindLastLeader(partition);
+                leader = allowUnclean != true && ComparesLogs(topic, partition, leader) ? PartitionImage.NoLeader : leader;
                 leader =
                     leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic))
                         ? FindFirstAvailable(partition, partition.Replicas)

@@ -61,7 +61,7 @@ public static class ManualElections
                 topic is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
                 : topic.Find(partition) is null
                     ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
-                : ManualElections.Elect(election, topic, partition, request.ElectionType, decision);
+                : ManualElections.Elect(stateMachine, election, topic, partition, request.ElectionType, decision);
             return new PartitionResult
             {
                 PartitionId = partition,
@@ -89,7 +89,14 @@ public static class ManualElections
                 ?? [],
         };
 
-    private static ApiError Elect(LeaderElection election, TopicImage topic, int index, sbyte type, Decision<MetadataRecord> decision)
+    private static ApiError Elect(
+        ControllerStateMachine stateMachine,
+        LeaderElection election,
+        TopicImage topic,
+        int index,
+        sbyte type,
+        Decision<MetadataRecord> decision
+    )
     {
         var partition = topic.Partitions[index];
         var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
@@ -108,7 +115,7 @@ public static class ManualElections
                 );
         }
 
-        if (election.ElectUnclean(topic, index, decision))
+        if (election.ElectUnclean(topic, index, stateMachine.LogComparisons.FindBest(stateMachine.Image, election, topic, index), decision))
         {
             foreach (var policy in TopicPolicy.All)
             {

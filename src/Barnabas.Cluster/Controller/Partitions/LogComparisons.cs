@@ -1,0 +1,138 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
+
+namespace Barnabas.Cluster.Controller.Partitions;
+
+/// <summary>
+/// Elects the leaders of partitions whose replicas have all crashed, by comparing their recovered logs. The reports are not replicated;
+/// brokers repeat them until the election. Owned by the metadata loop.
+/// </summary>
+internal sealed class LogComparisons
+{
+    // A running broker that has not reported a log is still recovering it.
+    private const long RecoveryTimeoutFactor = 10;
+
+    private readonly Dictionary<(Uuid TopicId, int Index), Comparison> _pending = [];
+
+    /// <summary>Forgets all reports when this controller loses leadership.</summary>
+    public void Clear() => _pending.Clear();
+
+    /// <summary>Stores a broker's reports. A log does not change while its broker runs and its partition has no leader.</summary>
+    public void Add(MetadataImage image, BrokerImage broker, List<LogEnd> logs)
+    {
+        foreach (var log in logs)
+        {
+            if (image.Topics.Find(log.TopicId)?.Find(log.PartitionIndex)?.LeaderEpoch == log.LeaderEpoch)
+            {
+                var key = (log.TopicId, log.PartitionIndex);
+                if (_pending.GetValueOrDefault(key)?.LeaderEpoch != log.LeaderEpoch)
+                {
+                    _pending[key] = new Comparison(log.LeaderEpoch);
+                }
+
+                _pending[key].Logs[broker.Id] = (broker.Epoch, log);
+            }
+        }
+    }
+
+    /// <summary>Elects a leader for each partition whose reports are complete or overdue.</summary>
+    /// <param name="stateMachine">The controller.</param>
+    /// <param name="image">The metadata, with the decision's changes of brokers.</param>
+    /// <param name="decision">Receives the records.</param>
+    public void Elect(ControllerStateMachine stateMachine, MetadataImage image, Decision<MetadataRecord> decision)
+    {
+        var election = new LeaderElection(image, stateMachine.Settings);
+        var reelectedCount = 0;
+        foreach (var (key, comparison) in _pending)
+        {
+            var topic = image.Topics.Find(key.TopicId);
+            if (topic?.Find(key.Index) is not { HasNoCompleteReplica: true } partition || partition.LeaderEpoch != comparison.LeaderEpoch)
+            {
+                _pending.Remove(key);
+                continue;
+            }
+
+            var logs = comparison.GetElectable(image, election, partition);
+            var lastId = election.FindLastLeader(partition);
+            if (!logs.TryGetValue(lastId, out var last) || !election.ComparesLogs(topic.Name, partition, lastId))
+            {
+                comparison.SinceUs = null;
+                continue;
+            }
+
+            var absent = partition.Replicas.RemoveAll(id => logs.ContainsKey(id) || !MayReport(image, partition, id));
+            var timeoutMs = stateMachine.Settings.LogComparisonTimeoutMs * (absent.Any(image.IsActive) ? RecoveryTimeoutFactor : 1);
+            comparison.SinceUs ??= stateMachine.NowUs;
+            if (!absent.IsEmpty && stateMachine.NowUs - comparison.SinceUs < timeoutMs * 1000)
+            {
+                continue;
+            }
+
+            var leaderId = Choose(logs, lastId);
+            election.ElectCompared(topic, key.Index, leaderId, decision);
+            if (leaderId == lastId && absent.IsEmpty)
+            {
+                reelectedCount++;
+                continue;
+            }
+
+            stateMachine.Settings.Warn(
+                $"all replicas of {topic.Name}-{key.Index} have crashed: electing broker {leaderId}, "
+                    + $"whose log ends at offset {logs[leaderId].EndOffset}"
+                    + (leaderId == lastId ? "" : $", instead of the last leader {lastId}, whose log ends at offset {last.EndOffset}")
+                    + (absent.IsEmpty ? "" : $". Later records on the absent brokers ({string.Join(", ", absent)}) will be lost")
+            );
+        }
+
+        if (reelectedCount > 0)
+        {
+            stateMachine.Settings.Warn(
+                $"all replicas have crashed: electing the last leaders, whose logs are the longest (partitions: {reelectedCount})"
+            );
+        }
+    }
+
+    /// <summary>Returns the best replica that has reported its log so far, or <see cref="LeaderElection.NoBroker"/>.</summary>
+    public int FindBest(MetadataImage image, LeaderElection election, TopicImage topic, int index)
+    {
+        var partition = topic.Partitions[index];
+        if (!_pending.TryGetValue((topic.Id, index), out var comparison) || comparison.LeaderEpoch != partition.LeaderEpoch)
+        {
+            return LeaderElection.NoBroker;
+        }
+
+        var (logs, lastId) = (comparison.GetElectable(image, election, partition), election.FindLastLeader(partition));
+        return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(logs, lastId) : lastId;
+    }
+
+    // A higher epoch alone proves nothing, because a later leader may have committed other records of a lower epoch at the same offsets.
+    private static int Choose(Dictionary<int, LogEnd> logs, int lastId) =>
+        logs.Where(log => lastId == LeaderElection.NoBroker || LogEnds.Continues(log.Value, logs[lastId]))
+            .OrderByDescending(log => LogEnds.GetRank(log.Value))
+            .Select(log => log.Key)
+            .FirstOrDefault(lastId);
+
+    private static bool MayReport(MetadataImage image, PartitionImage partition, int id) =>
+        image.Brokers.Find(id) is { } broker && LogEnds.AreReportedBy(broker) && broker.IsDirectoryOnline(partition.GetDirectory(id));
+
+    private sealed class Comparison(int leaderEpoch)
+    {
+        public int LeaderEpoch => leaderEpoch;
+
+        public Dictionary<int, (long BrokerEpoch, LogEnd Log)> Logs { get; } = [];
+
+        /// <summary>The time from which the last leader could have been elected, or null.</summary>
+        public long? SinceUs { get; set; }
+
+        public Dictionary<int, LogEnd> GetElectable(MetadataImage image, LeaderElection election, PartitionImage partition) =>
+            partition
+                .Replicas.Where(id =>
+                    election.CanLead(partition, id)
+                    && Logs.TryGetValue(id, out var report)
+                    && report.BrokerEpoch == image.Brokers.Find(id)!.Epoch
+                )
+                .ToDictionary(id => id, id => Logs[id].Log);
+    }
+}
