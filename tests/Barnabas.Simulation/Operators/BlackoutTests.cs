@@ -1,3 +1,5 @@
+using Barnabas.Shared;
+
 namespace Barnabas.Simulation.Operators;
 
 /// <summary>Stops all nodes at once, and removes parts of their unflushed logs as a power failure does.</summary>
@@ -49,15 +51,17 @@ public sealed class BlackoutTests
         AssertAllHold(world, world.Acknowledged.Where(record => record.Partition == 0).SkipLast(1));
     }
 
-    [Fact]
+    [Fact, ConfigKey("barnabas.election.comparison.timeout.ms")]
     public void Last_leader_is_elected_without_an_absent_broker_and_by_a_new_controller()
     {
         var world = Crash(1, ClusterLayout.OneController);
+        world.Controllers[0].Settings["barnabas.election.comparison.timeout.ms"] = "60000";
         var (_, last) = ForgetIsr(world);
         last.Start();
-        world.RunFor(20_000);
+        world.RunFor(50_000);
         Assert.Contains(0, world.ListOffline()[0].Partitions);
         world.Controllers[0].Stop(isClean: false);
+        world.Controllers[0].Settings.Remove("barnabas.election.comparison.timeout.ms");
         world.Controllers[0].Start();
         world.Require(() => !world.ListOffline()[0].Partitions.Contains(0), "the partition has a leader");
         AssertAllHold(world, world.Acknowledged);

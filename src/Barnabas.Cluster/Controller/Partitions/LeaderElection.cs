@@ -62,7 +62,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return true;
     }
 
-    /// <summary>Returns the last known leader if it is available and no replica is known to be complete, or <see cref="NoBroker"/>.</summary>
+    /// <summary>Returns the available last leader if no replica is known to be complete, or <see cref="NoBroker"/>.</summary>
     public int FindLastLeader(PartitionImage partition) =>
         partition.HasNoCompleteReplica ? FindFirstAvailable(partition, partition.LastKnownElr) : NoBroker;
 
