@@ -68,14 +68,16 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
+        // This precedes the inference, whose marker would outlast the repair.
+        ThrowIfRemoteEpochsAreLost(snapshots);
         InferLosses(unrepaired, snapshots);
         _lostEnd = _inventory.Attach(_disk, _segments, request.LogStartOffset);
-        var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset(snapshots) : 0);
+        var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset() : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
             if (request.IsReplicated && logStart > 0)
             {
-                SmallFile.Replace(_disk, Path.Join(_directory, SegmentNames.LeaderEpochs), LeaderEpochs.Empty.ToBytes());
+                Truncation.ClearEpochs(_disk, _directory);
                 _storedEpochs = LeaderEpochs.Empty;
             }
 
@@ -139,28 +141,29 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     // The epoch history begins at the log start offset, and is flushed before any segment is deleted. It therefore shows how far a tiered
     // log extends below its segments, which the checkpoint of the log directory cannot: that is written only periodically.
-    private long FindEarliestOffset(List<long> snapshots)
+    private long FindEarliestOffset() =>
+        request.Config.Tiering is not null && _storedEpochs.Entries is [var oldest, ..]
+            ? Math.Min(_segments[0].FirstExpectedOffset, oldest.StartOffset)
+            : _segments[0].FirstExpectedOffset;
+
+    // Every log with remote records has the snapshot of its local start, and a history whose file is not empty.
+    private void ThrowIfRemoteEpochsAreLost(List<long> snapshots)
     {
-        var (first, localStart) = (_segments[0].FirstExpectedOffset, _segments[0].BaseOffset);
-        if (request.Config.Tiering is null || localStart <= request.LogStartOffset)
+        var localStart = _segments.Count > 0 ? _segments[0].BaseOffset : 0;
+        if (request.Config.Tiering is null || localStart <= request.LogStartOffset || _storedEpochs.Entries.Count > 0)
         {
-            return first;
+            return;
         }
 
-        if (_storedEpochs.Entries is [var oldest, ..])
-        {
-            return Math.Min(first, oldest.StartOffset);
-        }
-
-        // Every log with remote records has this snapshot, and a history whose file is not empty.
         var path = Path.Join(_directory, SegmentNames.LeaderEpochs);
         var isLost = _isEpochFileInvalid || !_indexes.Contains(SegmentNames.LeaderEpochs) || SmallFile.Read(_disk, path).Length == 0;
-        return isLost && snapshots.Contains(localStart)
-            ? throw new CorruptLogException(
+        if (isLost && snapshots.Contains(localStart))
+        {
+            throw new CorruptLogException(
                 $"{path} is missing or invalid, and cannot be rebuilt, because the records before offset {localStart} may be in tiered "
                     + "storage. Restore the file, or move the partition's directory elsewhere if another replica is in the ISR"
-            )
-            : first;
+            );
+        }
     }
 
     private void Release(Predicate<SegmentLease> isUnused)

@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Log.Epochs;
 
 namespace Barnabas.Log.Segments;
 
@@ -122,8 +123,17 @@ internal static class Truncation
     /// </summary>
     internal static void ClearEpochs(IDisk disk, string directory)
     {
-        using var file = disk.Open(Path.Join(directory, SegmentNames.LeaderEpochs), FileOpen.CreateOrTruncate);
-        file.Sync();
+        var path = Path.Join(directory, SegmentNames.LeaderEpochs);
+        try
+        {
+            SmallFile.Replace(disk, path, LeaderEpochs.Empty.ToBytes());
+        }
+        catch (DiskFullException)
+        {
+            // A file of zero bytes is the last resort, because a tiered log cannot distinguish it from a lost history.
+            using var file = disk.Open(path, FileOpen.CreateOrTruncate);
+            file.Sync();
+        }
     }
 
     internal static void DeleteSnapshotsAbove(IDisk disk, string directory, long offset)

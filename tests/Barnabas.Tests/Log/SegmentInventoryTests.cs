@@ -4,6 +4,7 @@ using Barnabas.Log.Tiering;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Corruption;
+using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Log;
 
@@ -73,8 +74,63 @@ public sealed class SegmentInventoryTests : IDisposable
         _log.Config = Tiered;
         Assert.Null(Open().Missing);
         _log.Log.Close();
-        Delete("leader-epoch-checkpoint");
+        var path = Path.Join(_log.Directory, "leader-epoch-checkpoint");
+        var epochs = File.ReadAllBytes(path);
+        File.Delete(path);
         Assert.Throws<CorruptLogException>(Open);
+        File.WriteAllBytes(path, epochs);
+        Assert.Null(Open().Missing);
+    }
+
+    [Fact]
+    public void Merge_of_a_marked_and_an_unmarked_segment_is_no_loss()
+    {
+        using var log = new CompactedLog();
+        log.Log.MarkSegments();
+        log.Append("a=1");
+        log.Roll();
+        log.Fixture.ReopenClean();
+        log.Append("a=2");
+        log.Roll();
+        Assert.True(log.Clean());
+        Assert.Empty(Directory.GetFiles(log.Fixture.Directory, "sealed.0.1.*"));
+        Assert.Null(log.Fixture.ReopenClean().Log.Missing);
+    }
+
+    [Fact]
+    public void Log_can_become_tiered_after_a_crash_that_follows_a_full_truncation()
+    {
+        Open().TruncateFully(20, _log.NowMs);
+        _log.ReopenAfterCrash().Log.Close();
+        _log.Config = Tiered;
+        Assert.Equal(20, _log.Open().Log.View.LogStartOffset);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Restart_at_a_new_offset_needs_no_free_space(bool isAtStartup)
+    {
+        var disk = new FaultyDisk(new MemoryDisk());
+        using var log = new LogFixture { Disk = disk, IsReplicated = true };
+        log.Append();
+        log.ReopenClean();
+        disk.Before = (call, _) =>
+        {
+            if (call == "write")
+            {
+                throw new DiskFullException("no space left on device", 28);
+            }
+        };
+        if (isAtStartup)
+        {
+            log.ReopenAfterCrash(logStart: 20);
+        }
+        else
+        {
+            log.Log.TruncateFully(20, log.NowMs);
+        }
+
+        Assert.Null(log.ReopenAfterCrash().Log.Missing);
+        Assert.Equal(20, log.Log.View.LogStartOffset);
     }
 
     [Fact]

@@ -283,6 +283,23 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task New_copy_needs_no_space_for_missing_records_that_the_leader_has_deleted()
+    {
+        await StartAsync(minIsr: 1);
+        await _leader.Stop();
+        Array.ForEach([0, 2, 4], segment => Damage(_leader, segment));
+        DeleteMarkers(_leader);
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
+        await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("t", 0)] = 4 });
+
+        // The five remaining records need about 2,400 bytes, and all nine would need 4,200.
+        LimitSpace(() => 3000);
+        await _leader.Start();
+        Polling.Until(() => Partition.Isr.Length == 2 || _leader.Log.Contains("has no space", StringComparison.Ordinal));
+        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+    }
+
+    [Fact]
     public async Task Incomplete_replica_resigns_again_after_an_unclean_election()
     {
         await StartAsync(minIsr: 1);
