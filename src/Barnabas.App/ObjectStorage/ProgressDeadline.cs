@@ -10,15 +10,16 @@ internal sealed class ProgressDeadline : IDisposable
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _source;
+    private readonly CancellationTokenRegistration _registration;
     private readonly int _timeoutMs;
     private long _bytes;
     private bool _isDisposed;
 
-    public ProgressDeadline(int timeoutMs, CancellationToken cancellationToken)
+    public ProgressDeadline(int timeoutMs, TimeProvider time, CancellationToken cancellationToken)
     {
         _timeoutMs = timeoutMs;
-        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        _source.CancelAfter(timeoutMs);
+        _source = new(TimeSpan.FromMilliseconds(timeoutMs), time);
+        _registration = cancellationToken.Register(_source.Cancel);
     }
 
     public CancellationToken Token => _source.Token;
@@ -40,6 +41,7 @@ internal sealed class ProgressDeadline : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        _registration.Dispose();
         lock (_lock)
         {
             _isDisposed = true;

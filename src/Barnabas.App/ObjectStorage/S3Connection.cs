@@ -14,7 +14,8 @@ namespace Barnabas.App.ObjectStorage;
 /// <summary>Configures the SDK's client, limits the duration of its calls, and translates their failures. Thread-safe.</summary>
 /// <param name="bucket">The settings.</param>
 /// <param name="onRetry">Receives the warnings of a command, whose calls are then retried for minutes.</param>
-internal sealed class S3Connection(BucketSettings bucket, Action<string>? onRetry = null) : IDisposable
+/// <param name="time">The clock of the timeouts, or null for the system's.</param>
+internal sealed class S3Connection(BucketSettings bucket, Action<string>? onRetry = null, TimeProvider? time = null) : IDisposable
 {
     private const int MaxRetries = 2,
         MaxCauseLength = 400,
@@ -55,7 +56,7 @@ internal sealed class S3Connection(BucketSettings bucket, Action<string>? onRetr
         {
             // The SDK's own timeout does not cover a body that stalls. A proxy's buffers hide progress, so repetitions wait longer.
             var timeoutMs = (int)Math.Min(int.MaxValue, (long)bucket.TimeoutMs << (Math.Min(attempt, attempts) - 1));
-            using var deadline = new ProgressDeadline(timeoutMs, _closing.Token);
+            using var deadline = new ProgressDeadline(timeoutMs, time ?? TimeProvider.System, _closing.Token);
             try
             {
                 var result = send(Client, deadline).GetAwaiter().GetResult();

@@ -9,11 +9,11 @@ using Barnabas.Broker.Config;
 namespace Barnabas.App.ObjectStorage;
 
 /// <summary>Stores objects in a bucket of Amazon S3 or a compatible server. Thread-safe.</summary>
-internal sealed class S3Store(BucketSettings bucket, Action<string>? onRetry = null) : IObjectStore
+internal sealed class S3Store(BucketSettings bucket, Action<string>? onRetry = null, TimeProvider? time = null) : IObjectStore
 {
     private const int CopyBytes = 64 << 10;
 
-    private readonly S3Connection _connection = new(bucket, onRetry);
+    private readonly S3Connection _connection = new(bucket, onRetry, time);
 
     /// <inheritdoc/>
     public string Location => _connection.Location;

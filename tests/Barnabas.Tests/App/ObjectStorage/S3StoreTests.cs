@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Shared;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Barnabas.Tests.App.ObjectStorage;
 
@@ -86,11 +87,21 @@ public sealed class S3StoreTests : IDisposable
     [PeerFact(Need.S3)]
     public void Transfers_that_make_progress_outlast_the_timeout()
     {
-        using var store = Open("rsm.config.storage.s3.api.call.timeout=4000");
-        _proxy.OnBlock = () => Thread.Sleep(35);
+        var (time, blockTime) = (new FakeTimeProvider(), TimeSpan.FromMilliseconds(35));
+        using var store = Open("rsm.config.storage.s3.api.call.timeout=4000", time);
+        _proxy.OnBlock = () => time.Advance(blockTime);
         _proxy.Respond = request => S3Proxy.CreateResponse(200, new string('a', request.Is("GET") ? 8 << 20 : 0));
-        var bytes = Put(store, 8 << 20);
-        Assert.Equal(bytes.Length, store.Read(_key, 0, bytes));
+        var bytes = new byte[Put(store, 8 << 20).Length];
+
+        // The sockets can buffer the whole response, so the clock must not run ahead of the client.
+        var blocks = 0;
+        _proxy.OnBlock = () =>
+        {
+            var position = (Interlocked.Increment(ref blocks) - 4) * S3Request.BlockBytes;
+            SpinWait.SpinUntil(() => position < 0 || Volatile.Read(ref bytes[position]) != 0, Polling.Limit);
+            time.Advance(blockTime);
+        };
+        Assert.Equal((bytes.Length, 2), (store.Read(_key, 0, bytes), _proxy.Requests.Count));
     }
 
     [PeerFact(Need.S3)]
@@ -198,9 +209,10 @@ public sealed class S3StoreTests : IDisposable
         return bytes;
     }
 
-    private S3Store Open(string changes = "")
+    private S3Store Open(string changes = "", TimeProvider? time = null)
     {
         var settings = $"{changes} {S3Server.GetSettings(_proxy.Endpoint)}".Trim().Split(' ').Select(setting => setting.Split('='));
-        return new(new(BrokerConfig.FromSettings(settings.DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[1]))));
+        var config = BrokerConfig.FromSettings(settings.DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[1]));
+        return new(new(config), time: time);
     }
 }
