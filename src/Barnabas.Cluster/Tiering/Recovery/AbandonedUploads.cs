@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Log;
 
@@ -22,7 +23,8 @@ internal sealed class AbandonedUploads(TieredReplica owner)
             .OrderDescending(StringComparer.Ordinal)
             .GroupBy(key => SegmentObjects.ParseName(key)?.Id.High)
             .Where(series => series.Key is not null)
-            .SelectMany(series => series.Select(key => TryInspect(key, lengths)).OfType<InspectedSegment>().Take(1))
+            .Select(series => InspectFirstIntact(series, lengths))
+            .OfType<InspectedSegment>()
             .Where(copy => copy.Segment.EndOffset > Math.Max(view.LogStartOffset, copy.Segment.FindValidEnd(view.Epochs)))
             .MaxBy(copy => copy.Origin.UploadedMs);
         if (latest is not null && latest.Origin.UploadedMs != LatestMs)
@@ -36,17 +38,27 @@ internal sealed class AbandonedUploads(TieredReplica owner)
         Volatile.Write(ref _latestMs, latest?.Origin.UploadedMs ?? -1);
     }
 
-    // A corrupt segment cannot be restored, and the audit counts its objects as unknown.
-    private InspectedSegment? TryInspect(string key, Dictionary<string, long> lengths)
+    private InspectedSegment? InspectFirstIntact(IEnumerable<string> keys, Dictionary<string, long> lengths)
     {
-        owner.Tier.Workers.RenewDeadline(0);
-        try
+        foreach (var key in keys)
         {
-            return owner.Tier.Objects.Inspect(owner.Partition, key, lengths);
+            owner.Tier.Workers.RenewDeadline(0);
+            try
+            {
+                return owner.Tier.Objects.Inspect(owner.Partition, key, lengths);
+            }
+            catch (MalformedException)
+            {
+                // A corrupt segment cannot be restored, and the audit counts its objects as unknown.
+            }
+            catch (TieredStorageException e)
+            {
+                // An operator may have archived these objects, which must not stop the audit of those that the log needs.
+                owner.Tier.Warn($"cannot inspect an unlisted segment of {owner.Partition} for abandoned records: {e.Message}");
+                break;
+            }
         }
-        catch (MalformedException)
-        {
-            return null;
-        }
+
+        return null;
     }
 }

@@ -37,7 +37,10 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         SetState(segments, RemoteSegmentState.DeleteStarted, started =>
         {
             owner.Update(started);
-            RemoteSegment[] due = [.. segments.ExceptBy(ListHeld(), segment => segment.Id)];
+
+            // A read that is outdated, or that follows a loss of metadata, does not show whether a segment's period has passed.
+            var recorded = started.All.Where(segment => segment.State == RemoteSegmentState.DeleteStarted).Select(segment => segment.Id);
+            RemoteSegment[] due = [.. segments.IntersectBy(recorded.Except(ListHeld()), segment => segment.Id)];
             if (due is [])
             {
                 EndRound();

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Tiering.Backups;
 using Barnabas.Client;
@@ -234,8 +235,8 @@ public sealed class OwnershipTests : RestoredNodes
         var copied = new TieredPartition(() => copy.Port);
         RemoveUploads(end: 8);
         await copy.Stop();
-        await copy.Start();
         time.Skip(seconds: 6 * 86_400);
+        await copy.Start();
         RemoveUploads(end: 10);
         await copy.Stop();
         await Node.Start();
@@ -270,12 +271,14 @@ public sealed class OwnershipTests : RestoredNodes
         var time = new SkippingTime { MovesWallClock = true };
         Node.Time = time;
         await StartWithHistoryAsync($"{DeletedRetention}={HourMs}");
-        await RestartAsync();
+        await Node.Stop();
         time.Skip(seconds: 4000);
+        await Node.Start();
         Polling.Until(() => Partition.DeleteBefore(6) == ErrorCode.None);
         Polling.Until(() => FindSegments(Node)?.DeletedEnd == 6);
+        await Node.Stop();
         time.Skip(seconds: 2000);
-        await RestartAsync();
+        await Node.Start();
         AwaitRounds();
         Assert.Equal(9, ListObjects().Length);
 
@@ -309,6 +312,22 @@ public sealed class OwnershipTests : RestoredNodes
             AwaitRounds();
             return Store.Count("Delete", $"{attempt.Id}") > 0;
         });
+    }
+
+    [Fact]
+    public async Task Segment_that_the_metadata_loses_during_its_deletion_keeps_its_objects()
+    {
+        await StartWithHistoryAsync(DeletedRetention);
+        var tiered = Node.Replicas.Find("t", 0)!.Extensions.Find<TieredReplica>()!;
+        var segments = tiered.Segments!;
+        var lost = segments.All[0] with { Id = new(1, 1), State = RemoteSegmentState.CopyStarted };
+
+        tiered.Loop.Post(new ActionTask(() => tiered.Update(segments with { All = [lost, .. segments.All] })));
+
+        // The cleaner runs one round at a time, so a later deletion shows that it has decided.
+        Partition.DeleteBefore(2);
+        Polling.Until(() => ListObjects().Length == 6);
+        Assert.Equal(0, Store.Count("Delete", $"{lost.Id}"));
     }
 
     [Fact]

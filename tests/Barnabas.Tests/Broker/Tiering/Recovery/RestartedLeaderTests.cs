@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
@@ -69,7 +70,7 @@ public sealed class RestartedLeaderTests : RestoredNodes
     public async Task Only_replica_that_returns_from_a_snapshot_with_its_metadata_continues_after_the_uploads()
     {
         await StartWithHistoryAsync(OneMetadataReplica);
-        var second = await JoinAsync();
+        var second = await JoinAsync($"{RecoveryTimeout}=-1");
         var moved = new TieredPartition(() => second.Port);
         await ReassignAsync(2);
         await MoveMetadataAsync(second);
@@ -88,7 +89,7 @@ public sealed class RestartedLeaderTests : RestoredNodes
         Assert.Equal(7, Partition.Write("X"));
         await (crashesAgain ? CrashAsync(Node) : Task.CompletedTask);
         Store.Heal();
-        Configure(Node, RecoveryTimeout);
+        Configure(Node, $"{RecoveryTimeout}=-1");
         await (crashesAgain ? Node.Start() : Task.CompletedTask);
 
         Polling.Until(() => Node.Log.Contains("records of t-0 up to offset 9 that the leader's log lacks"));
@@ -105,6 +106,20 @@ public sealed class RestartedLeaderTests : RestoredNodes
         await RestoreAsync("--history", advice.Groups[1].Value);
 
         Assert.Equal("ghij", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Unreadable_unknown_object_neither_fails_the_audit_nor_hides_abandoned_uploads()
+    {
+        await StartSnapshotWithoutStoreAsync(timeoutMs: 0, trimmedEnd: 1);
+        Partition.Write("X");
+        var name = $"{99:D20}-{new Uuid(1, 1)}.rsm-manifest";
+        File.WriteAllText(Path.Join(Path.GetDirectoryName(ListObjects()[0]), name), "archived");
+
+        Store.Fail("Read", name);
+
+        Polling.Until(() => Run("tier status") is { Code: 0 } result && result.Errors.Contains("--history"));
+        Polling.Until(() => Node.Log.Contains("cannot inspect an unlisted segment of t-0"));
     }
 
     [Fact]
@@ -128,6 +143,9 @@ public sealed class RestartedLeaderTests : RestoredNodes
     {
         var time = new SkippingTime();
         Node.Time = time;
+
+        // The skip must not expire the broker's session.
+        Configure(Node, $"broker.session.timeout.ms={HourMs}");
         await StartSnapshotWithoutStoreAsync(timeoutMs: -1);
         AwaitFailure("recovering the leader of t-0");
         time.Skip(seconds: 6);
