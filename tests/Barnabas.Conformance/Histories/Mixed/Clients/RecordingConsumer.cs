@@ -12,6 +12,7 @@ internal sealed class RecordingConsumer : IDisposable
     private readonly string _who;
     private readonly List<ConsumeResult<Ignore, string>> _batch = [];
     private readonly IConsumer<Ignore, string> _consumer;
+    private readonly RdkafkaHandle _handle;
 
     public RecordingConsumer(OperationLog log, string bootstrap, string name, string group, bool isCommitted)
     {
@@ -34,9 +35,18 @@ internal sealed class RecordingConsumer : IDisposable
             .SetPartitionsRevokedHandler((_, offsets) => OnRebalance(Operation.Revoked, offsets.Select(each => each.TopicPartition)))
             .SetPartitionsLostHandler((_, offsets) => OnRebalance(Operation.Lost, offsets.Select(each => each.TopicPartition)))
             .Build();
+        _handle = new RdkafkaHandle(_consumer, log.Monitor);
     }
 
-    public IConsumerGroupMetadata Member => _consumer.ConsumerGroupMetadata;
+    public IConsumerGroupMetadata Member
+    {
+        get
+        {
+            IConsumerGroupMetadata member = null!;
+            _handle.Call(nameof(Member), () => member = _consumer.ConsumerGroupMetadata);
+            return member;
+        }
+    }
 
     /// <summary>Returns a partition as the history names it.</summary>
     public static string Format(TopicPartition partition) => $"{partition.Topic}-{partition.Partition.Value}";
@@ -62,18 +72,23 @@ internal sealed class RecordingConsumer : IDisposable
     {
         _batch.Clear();
         var fromUs = _log.NowUs;
-        while (_batch.Count < maxRecords && _consumer.Consume(_batch.Count == 0 ? PollMs : 0) is { } result)
+        List<TopicPartition> assignment = [];
+        _handle.Call(nameof(Poll), () =>
         {
-            _batch.Add(result);
-        }
+            while (_batch.Count < maxRecords && _consumer.Consume(_batch.Count == 0 ? PollMs : 0) is { } result)
+            {
+                _batch.Add(result);
+            }
 
+            assignment = _consumer.Assignment;
+        });
         _log.Add(
             new Entry
             {
                 Op = Operation.Poll,
                 Who = _who,
                 From = fromUs,
-                Partitions = [.. _consumer.Assignment.Select(Format)],
+                Partitions = [.. assignment.Select(Format)],
                 Records =
                 [
                     .. _batch
@@ -90,11 +105,15 @@ internal sealed class RecordingConsumer : IDisposable
         _log.Add(new Entry { Op = Operation.Closing, Who = _who });
         try
         {
-            _consumer.Close();
+            if (!_handle.IsAbandoned)
+            {
+                // The session timeout limits this call.
+                _handle.Call("Close", _consumer.Close);
+            }
         }
         finally
         {
-            RdkafkaHandle.Free(_consumer, _who);
+            _handle.Dispose();
         }
     }
 

@@ -13,11 +13,11 @@ internal sealed class RecordingProducer : IDisposable
 
     private readonly OperationLog _log;
     private readonly IProducer<string, string?> _producer;
+    private readonly RdkafkaHandle _handle;
     private readonly string _who;
     private string _transaction = "";
     private int _sends,
         _transactions;
-    private Task _call = Task.CompletedTask;
 
     public RecordingProducer(OperationLog log, string bootstrap, string name, bool isTransactional, string group = "")
     {
@@ -45,6 +45,7 @@ internal sealed class RecordingProducer : IDisposable
                 }
             )
             .Build();
+        _handle = new RdkafkaHandle(_producer, log.Monitor);
     }
 
     /// <summary>Takes over the transactional ID, which ends the open transaction of the previous instance.</summary>
@@ -134,33 +135,14 @@ internal sealed class RecordingProducer : IDisposable
             _producer.AbortTransaction
         );
 
-    /// <summary>Closes the producer as soon as no call uses it.</summary>
-    public void Dispose()
-    {
-        if (_call.IsCompleted)
-        {
-            RdkafkaHandle.Free(_producer, _who);
-        }
-        else
-        {
-            _ = _call.ContinueWith(_ => _producer.Dispose(), TaskScheduler.Default);
-        }
-    }
+    public void Dispose() => _handle.Dispose();
 
     private void Record(Entry entry, Action<TimeSpan> call)
     {
         entry = entry with { From = _log.NowUs };
         try
         {
-            // SendOffsetsToTransaction hangs, and ignores its timeout, if the cached group coordinator has been missing from the metadata:
-            // https://github.com/confluentinc/librdkafka/issues/5511 and https://github.com/confluentinc/librdkafka/issues/5456.
-            _call = Task.Factory.StartNew(() => call(RdkafkaSettings.CallTimeout), TaskCreationOptions.LongRunning);
-            if (Task.WaitAny([_call], 2 * RdkafkaSettings.CallTimeout) < 0)
-            {
-                throw new KafkaException(new Error(ErrorCode.Local_TimedOut, $"the {entry.Op} call has ignored its timeout"));
-            }
-
-            _call.GetAwaiter().GetResult();
+            _handle.Call($"{entry.Op}", () => call(RdkafkaSettings.CallTimeout));
             _log.Add(entry);
         }
         catch (KafkaException error)
