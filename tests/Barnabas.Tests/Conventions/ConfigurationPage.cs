@@ -144,7 +144,10 @@ internal static class ConfigurationPage
         ),
         ("Controller quorum and metadata", @"^(controller\.quorum\.|metadata\.|(initial\.)?broker\.)"),
         ("Topic creation", @"^(auto\.create|num\.partitions|default\.replication|delete\.topic)"),
-        ("Replication and leader election", @"^(barnabas\.)?replica\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."),
+        (
+            "Replication and leader election",
+            @"^(barnabas\.)?(replica|election)\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."
+        ),
         ("Record validation and compression", @"message\.(max|bytes|timestamp)|^compression\.|^barnabas\.produce\."),
         ("Retention and compaction", @"^log\.(retention|clean)"),
         ("Tiered storage", @"^(remote|rsm|rlmm|barnabas\.tier|follower\.fetch|log\.(local|remote))\."),
