@@ -44,6 +44,7 @@ public sealed class PartitionLog
         _logEnd,
         _writtenEnd,
         _highWatermark; // _logEnd includes staged batches; views do not.
+    private long _holeOffset;
     private LogGeneration _generation = new();
     private bool _hasFailedWrite,
         _hasFailedPermanently,
@@ -70,6 +71,7 @@ public sealed class PartitionLog
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         _view = CreateView();
+        _holeOffset = loaded.HoleOffset ?? -1;
         HasLostEnd = loaded.LostEnd is not null;
         Origin = loaded.Origin;
         FindMissing();
@@ -150,6 +152,9 @@ public sealed class PartitionLog
     /// Whether the log was opened without flushed segments that it had at its end. The evidence lasts until <see cref="MarkSegments"/>.
     /// </summary>
     public bool HasLostEnd { get; }
+
+    /// <summary>The first offset that this startup's recovery has skipped to keep later records, or -1. Any thread may read it.</summary>
+    public long HoleOffset => Volatile.Read(ref _holeOffset);
 
     /// <inheritdoc cref="LogOrigin"/>
     public LogOrigin Origin { get; internal set; }
@@ -442,6 +447,9 @@ public sealed class PartitionLog
 
         return ErrorCode.None;
     }
+
+    /// <summary>Clears <see cref="HoleOffset"/>, once the log is truncated there or a leader has made the gap permanent.</summary>
+    public void ForgetHole() => Volatile.Write(ref _holeOffset, -1);
 
     /// <summary>Makes flushes record the sealed segments, so that the next startup detects <see cref="Missing"/> records.</summary>
     public void MarkSegments() => _backlog.MarkSegments(_writer);

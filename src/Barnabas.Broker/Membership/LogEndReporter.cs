@@ -35,9 +35,9 @@ internal sealed class LogEndReporter(LocalReplicas replicas, BrokerLifecycle lif
         }
 
         _waiting.Add(replica);
-        _attempt = 0;
         if (!_isReporting)
         {
+            _attempt = 0;
             Schedule();
         }
     }
@@ -82,6 +82,7 @@ internal sealed class LogEndReporter(LocalReplicas replicas, BrokerLifecycle lif
             PartitionIndex = replica.Partition.Partition,
             LeaderEpoch = state.LeaderEpoch,
             EndOffset = view.LogEndOffset,
+            HasHole = replica.HasHole,
             LastEpochs =
             [
                 .. epochs.Select(entry => new BrokerHeartbeatRequest.EpochStart { Epoch = entry.Epoch, StartOffset = entry.StartOffset }),

@@ -141,7 +141,7 @@ public static class ConfigChanges
         )
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
-            decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topic }));
+            new LeaderElection(stateMachine.Image, stateMachine.Settings).ClearElr(topic, decision);
         }
 
         return ApiError.None;

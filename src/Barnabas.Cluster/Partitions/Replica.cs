@@ -127,6 +127,9 @@ public sealed class Replica
     /// <summary>Whether the log is known to be the one that this replica has last used. Thread-safe.</summary>
     public bool HasKeptFiles => _log.Origin == LogOrigin.Kept;
 
+    /// <summary>Whether the log has a <see cref="PartitionLog.HoleOffset"/>. Thread-safe.</summary>
+    public bool HasHole => _log.HoleOffset >= 0;
+
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
 
@@ -864,6 +867,7 @@ public sealed class Replica
         if (state.IsLeader && _failure is null)
         {
             _log.StartEpoch(state.LeaderEpoch);
+            _log.ForgetHole();
         }
     }
 

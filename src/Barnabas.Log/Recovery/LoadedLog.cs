@@ -42,6 +42,9 @@ internal sealed class LoadedLog
     /// <summary>Whether that snapshot was validated and is at the log end offset.</summary>
     internal bool IsSnapshotComplete { get; init; }
 
+    /// <summary>The <see cref="PartitionLog.HoleOffset"/>, or null.</summary>
+    internal long? HoleOffset { get; init; }
+
     /// <summary>The markers that prove <see cref="PartitionLog.HasLostEnd"/>, or null.</summary>
     internal List<SealMarker>? LostEnd { get; init; }
 

@@ -212,6 +212,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
                 LostEnd = _lostEnd,
+                HoleOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset,
                 Origin =
                     _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
                     : hadSegments && request.RecoveryPoint <= _logEnd ? LogOrigin.Kept

@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Shared;
 
 namespace Barnabas.Simulation.Operators;
@@ -42,13 +43,31 @@ public sealed class BlackoutTests
         var world = Crash(1, ClusterLayout.OneController);
         var (follower, last) = ForgetIsr(world);
         Damage(last, 0, bytes => bytes[..^(bytes.Length / Records)]);
-        Damage(follower, 0, bytes =>
-        {
-            Array.Clear(bytes, bytes.Length / Records, bytes.Length / Records);
-            return bytes;
-        });
+        Damage(follower, 0, ClearSecondRecord);
         follower.AllowLoss();
         AssertAllHold(world, world.Acknowledged.Where(record => record.Partition == 0).SkipLast(1));
+    }
+
+    [Theory, InlineData(0), InlineData(1)]
+    public void Hole_of_the_last_leader_is_filled_from_a_log_that_is_as_long(int lostAtEnd)
+    {
+        var world = Crash(1, ClusterLayout.OneController);
+        var (_, last) = ForgetIsr(world);
+        Damage(last, 0, bytes => ClearSecondRecord(bytes)[..^(lostAtEnd * bytes.Length / Records)]);
+        AssertAllHold(world, world.Acknowledged);
+    }
+
+    [Fact]
+    public void Last_leader_keeps_the_only_copy_of_records_after_a_hole()
+    {
+        var world = Crash(1, ClusterLayout.OneController);
+        var (follower, last) = ForgetIsr(world);
+        Damage(last, 0, ClearSecondRecord);
+        Damage(follower, 0, bytes => bytes[..^(bytes.Length / Records)]);
+        AssertAllHold(world, world.Acknowledged.Where(record => record.Partition == 0).Skip(2));
+
+        // As an ISR member, it must not truncate its log when it becomes a follower.
+        Assert.Equal(Records, FollowerPosition.From(last.Node!.Find(world.Topics[0].Id, 0)!).EndOffset);
     }
 
     [Fact, ConfigKey("barnabas.election.comparison.timeout.ms")]
@@ -91,6 +110,12 @@ public sealed class BlackoutTests
 
         var lastId = Assert.Single(world.Controllers[0].Node!.Image.Topics.Find("orders")!.Partitions[0].LastKnownElr);
         return (world.Brokers.Single(host => host.Id != lastId), world.Brokers[lastId - 1]);
+    }
+
+    private static byte[] ClearSecondRecord(byte[] bytes)
+    {
+        Array.Clear(bytes, bytes.Length / Records, bytes.Length / Records);
+        return bytes;
     }
 
     private static void Damage(OperatedHost host, int partition, Func<byte[], byte[]> change)

@@ -45,7 +45,7 @@ public static class BrokerHeartbeats
         }
 
         stateMachine.LogComparisons.Add(image, broker, request.LogEnds);
-        stateMachine.LogComparisons.Elect(stateMachine, changed, decision);
+        stateMachine.LogComparisons.Elect(stateMachine, changed, request.LogEnds, decision);
 
         if (after.IsInControlledShutdown && !broker.IsInControlledShutdown)
         {

@@ -169,6 +169,28 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
+    /// <summary>Empties the ELRs of a topic, or of all topics if the name is empty.</summary>
+    public void ClearElr(string topicName, Decision<MetadataRecord> decision)
+    {
+        decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topicName }));
+
+        // That record also erases the last leader, without which only an operator can elect a leader after a crash of all replicas.
+        foreach (
+            var topic in topicName.Length == 0 ? image.Topics.All
+            : image.Topics.Find(topicName) is { } named ? [named]
+            : []
+        )
+        {
+            for (var i = 0; i < topic.Partitions.Length; i++)
+            {
+                if (topic.Partitions[i] is { HasNoCompleteReplica: true, LastKnownElr: [var lastId] })
+                {
+                    Add(topic, i, new PartitionChangeRecord { LastKnownElr = [lastId] }, decision);
+                }
+            }
+        }
+    }
+
     /// <summary>Whether the broker is active and its replica is online.</summary>
     public bool CanLead(PartitionImage partition, int id) =>
         image.IsActive(id) && image.Brokers.Find(id)!.IsDirectoryOnline(partition.GetDirectory(id));

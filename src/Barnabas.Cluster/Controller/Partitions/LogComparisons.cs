@@ -13,8 +13,11 @@ internal sealed class LogComparisons
 {
     // A running broker that has not reported a log is still recovering it.
     private const long RecoveryTimeoutFactor = 10;
+    private const long SweepIntervalUs = 1_000_000;
+    private const int MaxRecords = 10_000;
 
     private readonly Dictionary<(Uuid TopicId, int Index), Comparison> _pending = [];
+    private long _nextSweepUs;
 
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear() => _pending.Clear();
@@ -40,13 +43,21 @@ internal sealed class LogComparisons
     /// <summary>Elects a leader for each partition whose reports are complete or overdue.</summary>
     /// <param name="stateMachine">The controller.</param>
     /// <param name="image">The metadata, with the decision's changes of brokers.</param>
+    /// <param name="reported">The logs that this heartbeat describes.</param>
     /// <param name="decision">Receives the records.</param>
-    public void Elect(ControllerStateMachine stateMachine, MetadataImage image, Decision<MetadataRecord> decision)
+    public void Elect(ControllerStateMachine stateMachine, MetadataImage image, List<LogEnd> reported, Decision<MetadataRecord> decision)
     {
         var election = new LeaderElection(image, stateMachine.Settings);
         var reelectedCount = 0;
-        foreach (var (key, comparison) in _pending)
+        var earlierCount = decision.Count;
+        foreach (var key in SelectDue(stateMachine.NowUs, reported, hasBrokerChanged: earlierCount > 0))
         {
+            if (decision.Count - earlierCount >= MaxRecords)
+            {
+                break;
+            }
+
+            var comparison = _pending[key];
             var topic = image.Topics.Find(key.TopicId);
             if (topic?.Find(key.Index) is not { HasNoCompleteReplica: true } partition || partition.LeaderEpoch != comparison.LeaderEpoch)
             {
@@ -56,7 +67,9 @@ internal sealed class LogComparisons
 
             var logs = comparison.GetElectable(image, election, partition);
             var lastId = election.FindLastLeader(partition);
-            if (!logs.TryGetValue(lastId, out var last) || !election.ComparesLogs(topic.Name, partition, lastId))
+
+            // A change of the broker has already elected the leaders that need no comparison.
+            if (!logs.TryGetValue(lastId, out var last) || (earlierCount > 0 && !election.ComparesLogs(topic.Name, partition, lastId)))
             {
                 comparison.SinceUs = null;
                 continue;
@@ -82,6 +95,7 @@ internal sealed class LogComparisons
                 $"all replicas of {topic.Name}-{key.Index} have crashed: electing broker {leaderId}, "
                     + $"whose log ends at offset {logs[leaderId].EndOffset}"
                     + (leaderId == lastId ? "" : $", instead of the last leader {lastId}, whose log ends at offset {last.EndOffset}")
+                    + (last.HasHole ? " and has a hole" : "")
                     + (absent.IsEmpty ? "" : $". Later records on the absent brokers ({string.Join(", ", absent)}) will be lost")
             );
         }
@@ -105,6 +119,18 @@ internal sealed class LogComparisons
 
         var (logs, lastId) = (comparison.GetElectable(image, election, partition), election.FindLastLeader(partition));
         return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(logs, lastId) : lastId;
+    }
+
+    // The number of heartbeats grows with the number of waiting partitions, so checking all of them each time would be quadratic.
+    private IEnumerable<(Uuid TopicId, int Index)> SelectDue(long nowUs, List<LogEnd> reported, bool hasBrokerChanged)
+    {
+        if (nowUs < _nextSweepUs && !hasBrokerChanged)
+        {
+            return reported.Select(log => (log.TopicId, log.PartitionIndex)).Distinct().Where(_pending.ContainsKey);
+        }
+
+        _nextSweepUs = nowUs + SweepIntervalUs;
+        return _pending.Keys;
     }
 
     // A higher epoch alone proves nothing, because a later leader may have committed other records of a lower epoch at the same offsets.

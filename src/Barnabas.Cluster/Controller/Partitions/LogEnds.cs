@@ -15,13 +15,14 @@ public static class LogEnds
     /// <summary>Returns the epoch of a log's last record, or -1, and its end offset. A higher rank means a later log.</summary>
     internal static (int Epoch, long EndOffset) GetRank(LogEnd log) => (log.LastEpochs is [.., var last] ? last.Epoch : -1, log.EndOffset);
 
-    /// <summary>Returns whether a log has the last record of another, and later ones.</summary>
+    /// <summary>Returns whether a log has the last record of another, and either later ones or those of its hole.</summary>
     internal static bool Continues(LogEnd log, LogEnd prefix)
     {
         var (epoch, endOffset) = GetRank(prefix);
-        if (log.EndOffset <= endOffset || epoch < 0)
+        var hasMore = log.EndOffset > endOffset || (log.EndOffset == endOffset && prefix.HasHole && !log.HasHole);
+        if (!hasMore || epoch < 0)
         {
-            return log.EndOffset > endOffset;
+            return hasMore;
         }
 
         // The history may begin after that record, because of retention or because a report has only the last epochs.

@@ -19,18 +19,16 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
     public static FollowerPosition From(Replica replica)
     {
         var state = replica.State;
+        var holeOffset = replica.Log.HoleOffset; // A truncation publishes its view before it clears this offset.
         var view = replica.View;
         if (replica.Log.Missing is { } missing)
         {
             return MissingRecords.GetPosition(state.LeaderEpoch, view, missing);
         }
 
-        return new FollowerPosition(
-            state.LeaderEpoch,
-            view.LogEndOffset,
-            view.Epochs.GetEpochAt(view.LogEndOffset - 1),
-            view.LogStartOffset
-        );
+        // A fetch from beyond a hole would admit this replica to the ISR.
+        var endOffset = holeOffset >= 0 ? holeOffset : view.LogEndOffset;
+        return new FollowerPosition(state.LeaderEpoch, endOffset, view.Epochs.GetEpochAt(endOffset - 1), view.LogStartOffset);
     }
 }
 
@@ -98,7 +96,10 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             HighWatermark,
             LogStartOffset
         );
-        Error = replica.Log.Missing is not null ? CompareMissing() : Apply(response);
+        Error =
+            replica.Log.Missing is not null ? CompareMissing()
+            : replica.HasHole ? replica.Following.TruncateAtHole(response)
+            : Apply(response);
 
         // The response buffer is released once this task completes, so it must wait for the write.
         replica.Shard.CompleteAtTurnEnd(this);

@@ -117,6 +117,23 @@ internal sealed class FollowerAppender(Replica replica)
     }
 
     /// <summary>
+    /// Truncates the log at its hole instead of applying the response. Returns OFFSET_OUT_OF_RANGE, so that the fetch is repeated, or the
+    /// errors of <see cref="Truncate"/>. Blocks; call on the shard.
+    /// </summary>
+    public ErrorCode TruncateAtHole(in LeaderResponse response)
+    {
+        var atEnd = response with { FetchOffset = replica.Log.LogEndOffset, LastEpoch = LastEpoch };
+        var error = Truncate(atEnd, new EpochEntry(LastEpoch, replica.Log.HoleOffset));
+        if (error != ErrorCode.None)
+        {
+            return error;
+        }
+
+        replica.Log.ForgetHole();
+        return ErrorCode.OffsetOutOfRange;
+    }
+
+    /// <summary>
     /// Discards the log and restarts it at the leader's log start offset. Returns OFFSET_OUT_OF_RANGE if the two logs overlap, or the
     /// errors of <see cref="Validate"/> and <see cref="Truncate"/>. Blocks; call on the shard.
     /// </summary>

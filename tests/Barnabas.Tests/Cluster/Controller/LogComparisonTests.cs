@@ -108,6 +108,78 @@ public sealed class LogComparisonTests : IDisposable
         Assert.Equal(4, Partition.Leader);
     }
 
+    [Theory, InlineData("min.insync.replicas", "2", ConfigKind.Topic), InlineData("min.insync.replicas", "2", ConfigKind.Broker)]
+    [InlineData("unclean.leader.election.enable", "true", ConfigKind.Topic)]
+    public void Changed_setting_does_not_prolong_the_wait(string key, string value, ConfigKind kind)
+    {
+        Report(2, "00");
+        Report(4, "0");
+        Set(kind, key, value);
+        _brokers.AdvanceSeconds(30, 2, 4);
+        Assert.Equal(2, Partition.Leader);
+    }
+
+    [Fact]
+    public void Unfencing_with_unclean_elections_elects_only_once()
+    {
+        Report(2, "00");
+        Report(4, "0");
+        Set(ConfigKind.Topic, "unclean.leader.election.enable", "true");
+        var epoch = Partition.LeaderEpoch;
+        Report(3, "0");
+        Assert.Equal(epoch + 1, Partition.LeaderEpoch);
+    }
+
+    [Fact]
+    public void Work_of_a_heartbeat_is_bounded_while_many_partitions_wait()
+    {
+        const int Count = 6000;
+        _brokers.AdvanceSeconds(1, 2, 3, 4);
+        _brokers.Create("many", [.. Enumerable.Repeat<int[]>([2, 3, 4], Count)]);
+        Array.ForEach([2, 3, 4], id => Restart(id));
+        var topic = _fixture.Image.Topics.Find("many")!;
+        ReportAll(2, endOffset: 1);
+        ReportAll(4, endOffset: 0);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        _brokers.SendHeartbeat(2);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Count * 20);
+
+        ReportAll(3, endOffset: 0);
+        Assert.InRange(CountElected(), 1, Count - 1);
+        ReportAll(3, endOffset: 0);
+        Assert.Equal(Count, CountElected());
+
+        int CountElected() => _fixture.Image.Topics.Find("many")!.Partitions.Count(partition => partition.Leader == 2);
+
+        void ReportAll(int id, long endOffset)
+        {
+            var logs = topic.Partitions.Select(
+                (partition, index) =>
+                    new BrokerHeartbeatRequest.LogEnd
+                    {
+                        TopicId = topic.Id,
+                        PartitionIndex = index,
+                        LeaderEpoch = partition.LeaderEpoch,
+                        EndOffset = endOffset,
+                    }
+            );
+            _brokers.SendHeartbeat(id, heartbeat => heartbeat.LogEnds.AddRange(logs));
+        }
+    }
+
+    private void Set(ConfigKind kind, string key, string value)
+    {
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
+        {
+            ResourceType = (sbyte)kind,
+            ResourceName = kind == ConfigKind.Topic ? "t" : "",
+            Configs = [new() { Name = key, Value = value }],
+        };
+        var response = _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [resource] });
+        Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
+    }
+
     private void Restart(int id, bool reportsLogs = true)
     {
         _fixture.Change((stateMachine, _) => stateMachine.Sessions.End(id));
