@@ -127,6 +127,9 @@ public sealed class Replica
     /// <summary>Whether the log is known to be the one that this replica has last used. Thread-safe.</summary>
     public bool HasKeptFiles => _log.Origin == LogOrigin.Kept;
 
+    /// <summary>Whether the log has <see cref="PartitionLog.Missing"/> records. Thread-safe.</summary>
+    public bool IsIncomplete => _log.Missing is not null;
+
     /// <summary>Whether the log has a <see cref="PartitionLog.HoleOffset"/>. Thread-safe.</summary>
     public bool HasHole => _log.HoleOffset >= 0;
 

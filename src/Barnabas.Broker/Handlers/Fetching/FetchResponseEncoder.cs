@@ -74,7 +74,7 @@ internal static class FetchResponseEncoder
                 if (reads.GetResult(i).IsIncluded)
                 {
                     var leader = FindLeaderHint(request, finder, reads.GetPartition(i), reads.GetResult(i).Error);
-                    WritePartition(request, ref response, reads.GetPartition(i), ref reads.GetResult(i), reads.ReadsCommitted, leader);
+                    WritePartition(request, ref response, reads, i, leader);
                     if (leader?.Endpoint is not null && !reads.IsFromReplica)
                     {
                         AddOnce(leaders ??= [], leader);
@@ -118,13 +118,16 @@ internal static class FetchResponseEncoder
     private static void WritePartition(
         Request request,
         ref FetchResponseWriter response,
-        FetchPartition partition,
-        ref FetchPartitionResult read,
-        bool readCommitted,
+        FetchPartitionReads reads,
+        int index,
         PartitionLeader? leader
     )
     {
-        var view = read.View;
+        ref var read = ref reads.GetResult(index);
+        var (partition, view, readCommitted) = (reads.GetPartition(index), read.View, reads.ReadsCommitted);
+
+        // Followers have no other use for the last stable offset, so an unknown one shows them that this leader lacks records.
+        var isIncomplete = reads.IsFromReplica && partition.Replica is { IsIncomplete: true };
         var listed =
             readCommitted && view is not null && !read.Slice.IsTooSmall ? view.ListAborted(read.Slice, partition.FetchOffset) : null;
         var aborted = listed is { Count: > 0 } ? listed.Select(ToResponseEntry).ToArray() : [];
@@ -135,7 +138,7 @@ internal static class FetchResponseEncoder
                 Index = partition.Partition,
                 Error = read.Error,
                 HighWatermark = view?.HighWatermark ?? -1,
-                LastStableOffset = view?.LastStableOffset ?? -1,
+                LastStableOffset = view is null || isIncomplete ? -1 : view.LastStableOffset,
                 LogStartOffset = view?.LogStartOffset ?? -1,
                 DivergingEpoch = read.Diverging?.Epoch ?? -1,
                 DivergingEndOffset = read.Diverging?.StartOffset ?? -1,

@@ -369,6 +369,7 @@ internal sealed class ReplicaFetcher
         task.Records = frame.Lease.Piece(frame.Offset + response.RecordsAt, response.RecordsLength);
         task.HighWatermark = response.HighWatermark;
         task.LogStartOffset = response.LogStartOffset;
+        task.IsLeaderIncomplete = response.LastStableOffset < 0;
         task.Diverging = response.DivergingEpoch >= 0 ? new EpochEntry(response.DivergingEpoch, response.DivergingEndOffset) : null;
         task.ResetsLog = false;
         if (task.Diverging is not null)

@@ -54,6 +54,9 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// <summary>The leader's log start offset.</summary>
     public long LogStartOffset { get; set; }
 
+    /// <summary>Whether the leader has <see cref="PartitionLog.Missing"/> records.</summary>
+    public bool IsLeaderIncomplete { get; set; }
+
     /// <summary>The last epoch that both logs share and its end offset, or null if the logs do not diverge.</summary>
     public EpochEntry? Diverging { get; set; }
 
@@ -94,7 +97,8 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             Requested.LastEpoch,
             PartitionLog.TrimToCompleteBatches(Records),
             HighWatermark,
-            LogStartOffset
+            LogStartOffset,
+            IsLeaderIncomplete
         );
         Error =
             replica.Log.Missing is not null ? CompareMissing()

@@ -175,7 +175,8 @@ internal sealed class FollowerAppender(Replica replica)
     }
 
     // A leader that has copied a compacted log knows each epoch only from its first remaining batch, so it can miss a divergence before
-    // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again.
+    // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again,
+    // unless the leader may have lost them.
     private long? FindUnverifiableOffset(in LeaderResponse response)
     {
         var view = replica.View;
@@ -192,7 +193,7 @@ internal sealed class FollowerAppender(Replica replica)
         // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
         var lacksCommitted =
             response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
-        return mayBeCompacted && lacksCommitted ? committed : null;
+        return mayBeCompacted && lacksCommitted && !response.IsLeaderIncomplete ? committed : null;
     }
 
     private ErrorCode Change(in LeaderResponse response, Action<PartitionLog> change)
@@ -230,11 +231,13 @@ internal sealed class FollowerAppender(Replica replica)
 /// <param name="Batches">The complete batches from the fetch offset. May be empty.</param>
 /// <param name="HighWatermark">The leader's high watermark.</param>
 /// <param name="LogStartOffset">The leader's log start offset, which the follower adopts.</param>
+/// <param name="IsLeaderIncomplete">Whether the leader has <see cref="PartitionLog.Missing"/> records.</param>
 internal readonly record struct LeaderResponse(
     int LeaderEpoch,
     long FetchOffset,
     int LastEpoch,
     BytePiece Batches,
     long HighWatermark,
-    long LogStartOffset
+    long LogStartOffset,
+    bool IsLeaderIncomplete = false
 );

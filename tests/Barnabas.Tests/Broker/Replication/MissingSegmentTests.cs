@@ -77,6 +77,23 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         AssertReplicas(All);
     }
 
+    [Fact]
+    public async Task Crashed_follower_of_a_compacted_topic_keeps_the_records_that_its_leader_lacks()
+    {
+        await CreateAsync("compact", minIsr: 1);
+        await ProduceAsync(All[..^2]);
+        await _follower.Stop();
+        await ProduceAsync(All[^1..]);
+        await _leader.Stop();
+        Damage(_leader, 4);
+        SimulateCrash(_follower);
+        await _leader.Start();
+        Polling.Until(() => _leader.Replicas.Find("t", 0) is { State.IsLeader: true, View.HighWatermark: 9 });
+        await _follower.Start();
+        Polling.Until(() => Partition.Leader == 2);
+        AssertReplicas(All);
+    }
+
     [Theory, InlineData(0, 0, "2 3 4 5 6 7 8"), InlineData(4, 75, "0 1 2 3 4 6 7 8")]
     public async Task Gap_of_all_replicas_is_accepted_without_a_new_copy(int segment, int keptPercent, string expected)
     {
@@ -336,6 +353,11 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Assert.Equal(strayCount, Directory.GetDirectories(_leader.Data, "*-stray").Length);
     }
 
+    private static void SimulateCrash(TestNode node) =>
+        Array.ForEach([".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"], name =>
+            File.Delete(node.At($"data/{name}"))
+        );
+
     private async Task StartTieredAsync()
     {
         _settings =
@@ -377,9 +399,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
 
         if (hasCrashed)
         {
-            Array.ForEach([".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"], name =>
-                File.Delete(node.At($"data/{name}"))
-            );
+            SimulateCrash(node);
         }
     }
 
@@ -413,10 +433,10 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await ProduceAsync();
     }
 
-    private async Task ProduceAsync()
+    private async Task ProduceAsync(string values = All)
     {
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = Address, LingerMs = 0 });
-        foreach (var value in All.Split(' '))
+        foreach (var value in values.Split(' '))
         {
             await producer.SendAsync(new ProduceRecord<string, string>(_topic, value, value.PadRight(400)));
         }
