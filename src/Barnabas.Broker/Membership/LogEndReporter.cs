@@ -9,10 +9,10 @@ using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
-/// Describes the logs of partitions whose replicas have all crashed, until the controller has elected their leaders. Owned by the loop of
-/// <see cref="LocalReplicas"/>.
+/// Describes this broker's logs of offline partitions that it could lead only after an unclean election, until they have leaders. Owned by
+/// the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class LogEndReporter(LocalReplicas replicas, BrokerLifecycle lifecycle)
+internal sealed class LogEndReporter(int nodeId, LocalReplicas replicas, BrokerLifecycle lifecycle)
 {
     // These limits keep a heartbeat below a megabyte.
     private const int MaxLogs = 5000,
@@ -28,7 +28,11 @@ internal sealed class LogEndReporter(LocalReplicas replicas, BrokerLifecycle lif
     public void OnReplica(Replica replica, bool isPresent)
     {
         var partition = isPresent ? replicas.Image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition) : null;
-        if (partition is not { HasNoCompleteReplica: true, Replicas.Length: > 1 })
+        if (
+            partition is not { Leader: PartitionImage.NoLeader, Replicas.Length: > 1 }
+            || partition.Isr.Contains(nodeId)
+            || partition.EligibleLeaderReplicas.Contains(nodeId)
+        )
         {
             _waiting.Remove(replica);
             return;

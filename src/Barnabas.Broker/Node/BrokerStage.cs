@@ -239,7 +239,7 @@ internal sealed class BrokerStage
             _features = [.. _features, Tiering];
         }
 
-        Logs.Replicas.Changed += new LogEndReporter(Logs.Replicas, lifecycle).OnReplica;
+        Logs.Replicas.Changed += new LogEndReporter(config.NodeId, Logs.Replicas, lifecycle).OnReplica;
         foreach (var feature in _features)
         {
             Logs.Replicas.Changed += feature.OnReplica;

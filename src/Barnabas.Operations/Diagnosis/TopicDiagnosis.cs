@@ -81,7 +81,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         var causes =
             from each in cluster.Partitions.OrderBy(each => each.Key)
             where each.Value.Leader is null
-            let running = string.Join(" and ", each.Value.Replicas.Where(cluster.LiveBrokers.Contains).Order())
+            let running = string.Join(" or ", each.Value.Replicas.Where(cluster.LiveBrokers.Contains).Order())
             let down = string.Join(" or ", each.Value.Replicas.Except(cluster.LiveBrokers).Order())
             group each.Key by (Running: running, Down: down, Topic: running.Length > 0 ? each.Key.Topic : null);
         return causes.Select(cause => new Finding(
@@ -110,8 +110,8 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         var election = $"{command} elects a replica that may lack records or be empty";
         return down.Length > 0
             ? $"start broker {down}; if its data is lost, {election}"
-            : $"its replica on broker {running} is offline, missing or outdated; mount or restore the disk and restart the broker; "
-                + $"if the data is lost, {election}";
+            : $"a replica on broker {running} is offline, missing or outdated, and that broker logs why; mount or restore its disk and "
+                + $"restart it; if the data is lost, {election}";
     }
 
     private async Task<IEnumerable<Finding>> CheckIsrAsync(CancellationToken cancellationToken)

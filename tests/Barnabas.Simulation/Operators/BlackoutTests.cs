@@ -86,6 +86,18 @@ public sealed class BlackoutTests
         AssertAllHold(world, world.Acknowledged);
     }
 
+    [Fact]
+    public void Operator_elects_the_longest_log_if_a_broker_does_not_return()
+    {
+        var world = Crash(1, ClusterLayout.StaticQuorum);
+        Damage(world.Brokers[0], 0, bytes => bytes[..(bytes.Length / Records)]);
+        Array.ForEach(world.Brokers[..2], host => host.Start());
+        world.RunFor(60_000);
+        Assert.Contains(0, world.ListOffline()[0].Partitions);
+        world.Retry(world.TryElectUnclean, "an unclean election");
+        AssertAllHold(world, world.Acknowledged);
+    }
+
     private static OperatorWorld Crash(int seed, ClusterLayout layout)
     {
         var world = new OperatorWorld((ulong)seed, layout);

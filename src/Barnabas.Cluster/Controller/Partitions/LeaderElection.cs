@@ -87,14 +87,13 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>
-    /// Performs an unclean election, which may lose acknowledged records. Unless <paramref name="bestId"/> is <see cref="NoBroker"/>, it
-    /// takes the place of the last known leader. Returns false if no replica is available.
+    /// Performs an unclean election, which may lose acknowledged records. <paramref name="bestId"/> is the available replica with the
+    /// latest log, or <see cref="NoBroker"/> if that is unknown. Returns false if no replica is available.
     /// </summary>
     public bool ElectUnclean(TopicImage topic, int index, int bestId, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
-        var desired = bestId == NoBroker ? partition : partition with { LastKnownElr = [bestId] };
-        if (ComputeChange(topic.Name, partition, desired, NoBroker, allowUnclean: true) is { Leader: >= 0 } change)
+        if (ComputeChange(topic.Name, partition, partition, NoBroker, allowUnclean: true, bestId) is { Leader: >= 0 } change)
         {
             Add(topic, index, change, decision);
             return true;
@@ -169,12 +168,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
-    /// <summary>Empties the ELRs of a topic, or of all topics if the name is empty.</summary>
+    /// <summary>Empties the ELRs of the online partitions of a topic, or of all topics if the name is empty.</summary>
     public void ClearElr(string topicName, Decision<MetadataRecord> decision)
     {
         decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topicName }));
 
-        // That record also erases the last leader, without which only an operator can elect a leader after a crash of all replicas.
+        // An offline partition commits nothing, so its ELR and its last leader stay valid. Without them, only an operator could elect.
         foreach (
             var topic in topicName.Length == 0 ? image.Topics.All
             : image.Topics.Find(topicName) is { } named ? [named]
@@ -183,9 +182,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
-                if (topic.Partitions[i] is { HasNoCompleteReplica: true, LastKnownElr: [var lastId] })
+                if (
+                    topic.Partitions[i] is { Leader: PartitionImage.NoLeader } offline
+                    && CreateChangeRecord(offline with { EligibleLeaderReplicas = [], LastKnownElr = [] }, offline) is { } restoration
+                )
                 {
-                    Add(topic, i, new PartitionChangeRecord { LastKnownElr = [lastId] }, decision);
+                    Add(topic, i, restoration, decision);
                 }
             }
         }
@@ -195,13 +197,28 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     public bool CanLead(PartitionImage partition, int id) =>
         image.IsActive(id) && image.Brokers.Find(id)!.IsDirectoryOnline(partition.GetDirectory(id));
 
+    /// <summary>Returns the first candidate in replica order that can lead, or <see cref="NoBroker"/>.</summary>
+    public int FindFirstAvailable(PartitionImage partition, ImmutableArray<int> candidates)
+    {
+        foreach (var id in partition.Replicas)
+        {
+            if (candidates.Contains(id) && CanLead(partition, id))
+            {
+                return id;
+            }
+        }
+
+        return PartitionImage.NoLeader;
+    }
+
     /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
     private PartitionChangeRecord? ComputeChange(
         string topic,
         PartitionImage before,
         PartitionImage partition,
         int uncleanId,
-        bool? allowUnclean
+        bool? allowUnclean,
+        int bestId = NoBroker
     )
     {
         var isr = partition.Isr.RemoveAll(id => !CanLead(partition, id));
@@ -223,7 +240,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             if (leader == PartitionImage.NoLeader)
             {
                 // No available replica is known to have all committed records. The last known leader had them before it crashed.
-                leader = FindLastLeader(partition);
+                leader = bestId == NoBroker ? FindLastLeader(partition) : bestId;
                 leader = allowUnclean != true && ComparesLogs(topic, partition, leader) ? PartitionImage.NoLeader : leader;
                 leader =
                     leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic))
@@ -318,20 +335,6 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
     private static List<int>? GetIfChanged(ImmutableArray<int> before, ImmutableArray<int> after) =>
         after.AsSpan().SequenceEqual(before.AsSpan()) ? null : [.. after];
-
-    // Searches in replica order, starting with the preferred leader.
-    private int FindFirstAvailable(PartitionImage partition, ImmutableArray<int> candidates)
-    {
-        foreach (var id in partition.Replicas)
-        {
-            if (candidates.Contains(id) && CanLead(partition, id))
-            {
-                return id;
-            }
-        }
-
-        return PartitionImage.NoLeader;
-    }
 
     // A cluster-wide value always exists while ELR is enabled.
     private int GetMinIsr(string topic) =>

@@ -6,8 +6,8 @@ using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
 namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
-/// Elects the leaders of partitions whose replicas have all crashed, by comparing their recovered logs. The reports are not replicated;
-/// brokers repeat them until the election. Owned by the metadata loop.
+/// Compares the logs of offline partitions, for the election after a crash of all replicas and for an operator's unclean election. The
+/// reports are not replicated; brokers repeat them until the election. Owned by the metadata loop.
 /// </summary>
 internal sealed class LogComparisons
 {
@@ -59,7 +59,10 @@ internal sealed class LogComparisons
 
             var comparison = _pending[key];
             var topic = image.Topics.Find(key.TopicId);
-            if (topic?.Find(key.Index) is not { HasNoCompleteReplica: true } partition || partition.LeaderEpoch != comparison.LeaderEpoch)
+            if (
+                topic?.Find(key.Index) is not { Leader: PartitionImage.NoLeader } partition
+                || partition.LeaderEpoch != comparison.LeaderEpoch
+            )
             {
                 _pending.Remove(key);
                 continue;
@@ -117,7 +120,8 @@ internal sealed class LogComparisons
             return LeaderElection.NoBroker;
         }
 
-        var (logs, lastId) = (comparison.GetElectable(image, election, partition), election.FindLastLeader(partition));
+        var logs = comparison.GetElectable(image, election, partition);
+        var lastId = election.FindFirstAvailable(partition, partition.LastKnownElr);
         return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(logs, lastId) : lastId;
     }
 

@@ -119,6 +119,30 @@ public sealed class LogComparisonTests : IDisposable
         Assert.Equal(2, Partition.Leader);
     }
 
+    [Theory, InlineData(ConfigKind.Topic), InlineData(ConfigKind.Broker)]
+    public void Offline_partition_keeps_its_eligible_replica_when_the_minimum_changes(ConfigKind kind)
+    {
+        LoseLeaderWithoutRestart();
+        Set(kind, "min.insync.replicas", "2");
+        Report(2, "0");
+        Report(3, "00");
+        _brokers.AdvanceSeconds(400, 2, 3);
+        Assert.Equal((PartitionImage.NoLeader, 4), (Partition.Leader, Assert.Single(Partition.EligibleLeaderReplicas)));
+        _brokers.SendHeartbeat(4);
+        Assert.Equal(4, Partition.Leader);
+    }
+
+    [Fact]
+    public void Operator_elects_the_latest_log_while_the_eligible_replica_is_absent()
+    {
+        LoseLeaderWithoutRestart();
+        Report(2, "0");
+        Report(3, "00");
+        _brokers.AdvanceSeconds(5, 2, 3);
+        _fixture.Send<ElectLeadersResponse>(new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null });
+        Assert.Equal(3, Partition.Leader);
+    }
+
     [Fact]
     public void Unfencing_with_unclean_elections_elects_only_once()
     {
@@ -166,6 +190,13 @@ public sealed class LogComparisonTests : IDisposable
             );
             _brokers.SendHeartbeat(id, heartbeat => heartbeat.LogEnds.AddRange(logs));
         }
+    }
+
+    private void LoseLeaderWithoutRestart()
+    {
+        Array.ForEach([4, 2, 3], id => Report(id, "0"));
+        _brokers.AdvanceSeconds(20, 2, 3);
+        Assert.Equal((PartitionImage.NoLeader, 4), (Partition.Leader, Assert.Single(Partition.EligibleLeaderReplicas)));
     }
 
     private void Set(ConfigKind kind, string key, string value)
