@@ -64,19 +64,21 @@ internal sealed class StoreOwnership(BrokerContext broker, BrokerTieringDependen
                 + $"'barnabas tier transfer FILE --to {OwnerToken.FromImage(broker.Metadata.Image).Format(dependencies.ClusterId)}'"
         );
 
+    /// <summary>
+    /// Returns the metadata, or throws if it lacks this process's registration. Until then, the image of a copy still ends in the
+    /// original's timeline, and that of an emptied broker can lack topics.
+    /// </summary>
+    public MetadataImage GetRegisteredImage() =>
+        broker.Metadata.Image is var image && image.Brokers.Find(broker.Config.NodeId)?.Epoch == dependencies.BrokerEpoch()
+            ? image
+            : throw new TieredStorageException("the broker cannot verify the owner of the store until it has registered");
+
     private bool Check(out List<TokenName> stored, out OwnerToken own)
     {
         // The image is read last, because another broker may just have stored a new timeline.
         stored = tokens.List();
-        var image = broker.Metadata.Image;
+        var image = GetRegisteredImage();
         own = OwnerToken.FromImage(image);
-
-        // Before this process's registration, the image of a copy still ends in the original's timeline.
-        if (image.Brokers.Find(broker.Config.NodeId)?.Epoch != dependencies.BrokerEpoch())
-        {
-            throw new TieredStorageException("the broker cannot verify the owner of the store until it has registered");
-        }
-
         _start ??= new(image.EndOffset, image.TimestampMs);
         if (stored.TrueForAll(name => Contains(image.Lineage, name)) && ContinuesBackups(image.Lineage, stored))
         {

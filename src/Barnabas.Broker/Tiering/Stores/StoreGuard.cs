@@ -43,6 +43,10 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
     // A copy of the directory has the proofs of earlier processes, but not those of the current ones.
     private static string GetProof(BrokerImage registration) => $"{registration.IncarnationId}\n";
 
+    // A replaced disk has no marker. Its broker must not take an empty mount point for a store that has lost all segments.
+    private static bool HasUploaded(MetadataImage image) =>
+        image.Topics.Find(TopicNames.RemoteLogMetadata) is not null && TieredTopics.List(image).Any();
+
     private string GetProofKey(BrokerImage registration) => $"{keys.Brokers}{registration.Id}";
 
     /// <summary>Throws unless this cluster may change the store.</summary>
@@ -67,7 +71,7 @@ internal sealed class StoreGuard(BrokerContext broker, BrokerTieringDependencies
     /// </summary>
     private void VerifyClaim()
     {
-        var hasRecords = dependencies.Files.FindMarker() is not null;
+        var hasRecords = dependencies.Files.FindMarker() is not null || HasUploaded(ownership.GetRegisteredImage());
         var hasClaimed = _hasSeenClaim || hasRecords;
         var owners = keys.ListOwners(Store);
         if (owners.Count == 0 && !hasClaimed)

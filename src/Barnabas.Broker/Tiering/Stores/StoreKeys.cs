@@ -41,7 +41,7 @@ internal sealed class StoreKeys(BrokerConfig config)
         if (owners.Count == 0)
         {
             throw new TieredStorageException(
-                $"{store.Location} lacks {Owners}{clusterId}, so it is not the store that this broker has used. Check the mount or the "
+                $"{store.Location} lacks {Owners}{clusterId}, so it is not the store that this cluster has used. Check the mount or the "
                     + "rsm.config settings. If the remote records are lost for good, create that object to continue with an empty store"
             );
         }

@@ -26,7 +26,7 @@ public sealed class TierOperationsTests : TieredNodes
         File.WriteAllText(Path.Join(Root, "barnabas/clusters/other"), "");
         Assert.EndsWith("'Undo a restore' in docs/operate/restore-from-tier.md", RunOffline(Node, "check").Errors.Trim());
         Configure(Node, "rsm.config.key.prefix=typo/");
-        AssertFails("not the store that this broker has used", RunOffline(Node, "check"));
+        AssertFails("not the store that this cluster has used", RunOffline(Node, "check"));
         Configure(Node, $"rsm.config.storage.root={Root}-typo");
         AssertFails("does not exist", RunOffline(Node, "check"));
         Configure(Node, "remote.log.storage.system.enable");

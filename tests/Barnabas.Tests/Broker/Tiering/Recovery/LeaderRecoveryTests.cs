@@ -41,6 +41,25 @@ public sealed class LeaderRecoveryTests : RestoredNodes
     }
 
     [Fact]
+    public async Task Leader_on_a_new_disk_waits_until_its_store_is_mounted()
+    {
+        await StartWithHistoryAsync(OneMetadataReplica);
+        var second = await JoinAsync();
+        await ReassignAsync(2);
+        var mountPoint = Directory.CreateDirectory($"{Root}-unmounted").FullName;
+        Configure(second, $"rsm.config.storage.root={mountPoint}");
+        await ReplaceDiskAsync(second);
+        AwaitFailure("recovering the leader of t-0");
+        Assert.Empty(Directory.GetFileSystemEntries(mountPoint));
+
+        await second.Stop();
+        Configure(second, $"rsm.config.storage.root={Root}");
+        await second.Start();
+        var moved = new TieredPartition(() => second.Port);
+        Assert.Equal((6, "abcdefX"), (moved.Write("X"), moved.Read()));
+    }
+
+    [Fact]
     public async Task Outdated_follower_continues_after_the_uploads_of_the_lost_leader()
     {
         await StartWithHistoryAsync(OneMetadataReplica);
