@@ -84,6 +84,28 @@ public sealed class TieringTests : RestoredNodes
         Assert.Equal(1, await RegisterAsync("a"));
     }
 
+    [Fact]
+    public async Task Doctor_reports_lost_schemas_until_they_are_imported()
+    {
+        await StartWithHistoryAsync();
+        await RegisterAsync("a");
+        Polling.Until(() => OpenBackups().ReadSchemas()?.Length == 2);
+        AwaitBackup();
+        await Node.Stop();
+        Directory.Delete(Node.At("data/_schemas-0"), recursive: true);
+        await Node.Start();
+        AwaitFailure("lacks 1 version of its backup");
+
+        await using var registry = new TestRegistry(Node.Running);
+        await registry.RunAsync(
+            """
+            PUT /mode/a {"mode":"IMPORT"} -> ~
+            POST /subjects/a/versions {@a,"id":1,"version":1} -> ~
+            """
+        );
+        Polling.Until(() => !Diagnose().Contains("of its backup"));
+    }
+
     [Theory]
     [InlineData(false), InlineData(true)]
     public async Task Older_topic_does_not_reuse_the_IDs_in_its_backup(bool isStoreDown)

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Base.Text;
@@ -23,10 +24,15 @@ internal sealed class SchemaBackupTask(
     BrokerSchemas schemas
 ) : TieringTask(loop, tier, "backing up the schemas")
 {
+    private const string LossSubject = "comparing the schemas with their backup";
+
     private (SchemaSource? Source, long EndOffset, int Owner) _uploaded;
 
     // The highest ID of the previous leader's backup. Only the worker uses it.
     private int _previousId;
+
+    // The versions of earlier backups that the registry still lacks. Only the worker uses them.
+    private readonly List<SchemaVersion> _lost = [];
 
     /// <summary>Implements <see cref="BrokerSchemas.ReadBackupId"/>. Thread-safe.</summary>
     public void ReadHighestId(Action<int?> done)
@@ -66,6 +72,9 @@ internal sealed class SchemaBackupTask(
     private static int GetHighestId(SchemaRecord[] backup) =>
         backup is [var first, ..] ? new SchemaState().Apply(first, 0, _ => { }).HighestId : 0;
 
+    private static bool Contains(SchemaState state, SchemaVersion version) =>
+        state.ListById(version.Id).Any(each => each.Fingerprint == version.Fingerprint);
+
     private void Upload()
     {
         var (source, state, endOffset) = schemas.Current;
@@ -89,6 +98,11 @@ internal sealed class SchemaBackupTask(
                     KeepLostSchemas(previous, state);
                 }
 
+                if (_lost.RemoveAll(lost => Contains(state, lost)) > 0 && _lost is [])
+                {
+                    Tier.Failures.Resolve(FailureKind.Tiering, LossSubject);
+                }
+
                 folder.Write(state.ToRecords(writer: "backup", _previousId));
             },
             Then(() =>
@@ -102,18 +116,22 @@ internal sealed class SchemaBackupTask(
     // Runs on a worker. After an election, the backup may have the last copy of the schemas of uploaded records.
     private void KeepLostSchemas(SchemaRecord[] previous, SchemaState state)
     {
-        var count = previous.Count(record =>
-            record.TryParseVersion() is { } version && state.ListById(version.Id).All(each => each.Fingerprint != version.Fingerprint)
-        );
+        var lost = previous
+            .Select(record => record.TryParseVersion())
+            .OfType<SchemaVersion>()
+            .Where(each => !Contains(state, each))
+            .ToList();
         if (
-            count > 0
+            lost is not []
             && generations.Create(Tier.GetTrustedTimeMs(), GenerationKind.Schemas, () => Tier.Workers.RenewDeadline(0)) is { } name
         )
         {
-            Tier.Warn(
-                $"{StateTopics.Schemas} lacks {Plural.Format(count, "version")} of its backup, which is kept as {name}; "
-                    + "see 'Recover lost schemas' in docs/operate/restore-from-tier.md"
-            );
+            var problem =
+                $"{StateTopics.Schemas} lacks {Plural.Format(lost.Count, "version")} of its backup, which is kept as {name}; "
+                + "see 'Recover lost schemas' in docs/operate/restore-from-tier.md";
+            _lost.AddRange(lost);
+            Tier.Failures.Track(FailureKind.Tiering, LossSubject, problem);
+            Tier.Warn(problem);
         }
     }
 }
