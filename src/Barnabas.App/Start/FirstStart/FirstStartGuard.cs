@@ -14,13 +14,14 @@ internal static class FirstStartGuard
     public static void Check(ConfigInputs inputs, BrokerConfig config, Action<string> warn)
     {
         string[] directories = [.. config.LogDirs.Append(config.MetadataLogDir).Distinct()];
+        string[] stores = TierSettings.IsEnabled(config) && config.Text(TierSettings.RootKey) is { } root ? [Path.GetFullPath(root)] : [];
         var ignored = new IgnoredInput(inputs, config);
         string?[] findings =
         [
             config.HasPeers ? null : NamedPeers.Find(inputs, config, ignored, warn),
             ignored.FindDirectory(warn),
             ignored.FindFile(),
-            TemporaryDirectories.FindErased(inputs, directories),
+            .. TemporaryDirectories.ListErased(inputs, [.. directories, .. stores]),
         ];
         var problems = findings.OfType<string>().ToList();
         if (problems.Count > 0 && !Array.Exists(directories, path => File.Exists(Path.Join(path, MetaProperties.FileName))))
@@ -28,6 +29,7 @@ internal static class FirstStartGuard
             throw new StartupException(string.Join('\n', problems));
         }
 
+        problems.AddRange(directories.Select(path => TemporaryDirectories.FindHiddenVolume(path, Mount.Find)).OfType<string>());
         problems.ForEach(warn);
         TemporaryDirectories.WarnAboutDefaults(directories, warn);
     }

@@ -3,7 +3,7 @@ using Barnabas.Operations.Diagnosis;
 
 namespace Barnabas.App.Start.FirstStart;
 
-/// <summary>Finds data directories that the operating system deletes. Stateless.</summary>
+/// <summary>Finds data directories that the operating system or a container runtime deletes. Stateless.</summary>
 internal static class TemporaryDirectories
 {
     /// <summary>The variable that the systemd unit sets.</summary>
@@ -14,8 +14,8 @@ internal static class TemporaryDirectories
     /// <summary>The directories whose contents <c>PrivateTmp</c> and <c>RemoveIPC</c> delete.</summary>
     private static readonly string[] Erased = ["/tmp", "/var/tmp", "/dev/shm"];
 
-    /// <summary>Describes a directory that systemd deletes when the service stops, or returns null.</summary>
-    public static string? FindErased(ConfigInputs inputs, string[] directories)
+    /// <summary>Describes the directories that systemd deletes when the service stops.</summary>
+    public static IEnumerable<string> ListErased(ConfigInputs inputs, string[] directories)
     {
         var isPrivate =
             inputs.FindVariable(UnitVariable) == "1"
@@ -23,10 +23,9 @@ internal static class TemporaryDirectories
                 inputs.FindVariable(ServiceManager.Variable) is not null
                 && Mount.Find("/tmp")?.Source.Contains("/systemd-private-", StringComparison.Ordinal) == true
             );
-        return isPrivate && Array.Find(directories, IsErased) is { } path
-            ? $"systemd deletes the data directory {path} whenever the service stops; "
-                + "use a directory in /var/lib/barnabas for log.dirs and metadata.log.dir"
-            : null;
+        return from path in directories
+            where isPrivate && IsErased(path)
+            select $"systemd deletes the data directory {path} whenever the service stops; use a directory in /var/lib/barnabas";
     }
 
     /// <summary>Warns about the directories of Kafka's sample files, unless a volume is mounted there.</summary>
@@ -37,6 +36,15 @@ internal static class TemporaryDirectories
             warn($"the data directory {path} {SampleDirectories.Warning}");
         }
     }
+
+    /// <summary>Describes a directory whose anonymous volume hides a volume that is mounted above it, or returns null.</summary>
+    public static string? FindHiddenVolume(string path, Func<string, Mount?> findMount) =>
+        findMount(path) is { IsAnonymousVolume: true } inner
+        && Path.GetDirectoryName(inner.Target) is { } parent
+        && findMount(parent) is { IsAnonymousVolume: false, Target: not "/" } outer
+            ? $"the data directory {path} is an anonymous volume, which a new container loses. The volume at {outer.Target} does not "
+                + $"contain it; mount that volume at {inner.Target} instead, and copy any existing data into it"
+            : null;
 
     private static bool IsErased(string path) =>
         Array.Exists(Erased, root => Mount.IsWithin(path, root) || Mount.IsWithin(ResolveLinks(path, MaxLinks), root));

@@ -33,6 +33,13 @@ internal static class ContainerVolumes
         if (Select(OwnDirectory, Conventions, Mount.Find, warnings) is { } directory)
         {
             settings[Key] = new ConfigSetting(Key, directory, "the volumes of the container");
+            if (!IsFormatted(directory))
+            {
+                warnings.Add(
+                    $"the data directory is {directory}, because a volume is mounted for it. It must be writable by the container's "
+                        + "user; to select another directory, set KAFKA_LOG_DIRS"
+                );
+            }
         }
     }
 
@@ -50,7 +57,9 @@ internal static class ContainerVolumes
         {
             found.AddRange(
                 from each in conventions
-                where findMount(each.Data) is { IsWritable: true } mount && Mount.IsWithin(mount.Target, each.Volume)
+                let mount = findMount(each.Data)
+                where mount is { IsWritable: true } && Mount.IsWithin(mount.Target, each.Volume)
+                where mount.Target == each.Data || !HasOtherFiles(mount.Target, each.Data, warnings)
                 select each.Data
             );
         }
@@ -83,6 +92,18 @@ internal static class ContainerVolumes
         return found.Count == 1
             ? first
             : throw new StartupException($"each of {string.Join(", ", found)} could be the data directory; set KAFKA_LOG_DIRS");
+    }
+
+    // Above its data directory, an image's volume has only directories. A folder of scripts or certificates has files.
+    private static bool HasOtherFiles(string volume, string data, List<string> warnings)
+    {
+        if (!Directory.Exists(volume) || !Directory.EnumerateFiles(volume, "*", new EnumerationOptions()).Any())
+        {
+            return false;
+        }
+
+        warnings.Add($"the mount at {volume} gets no data, because it has other files; to use it, set KAFKA_LOG_DIRS={data}");
+        return true;
     }
 
     // Some images add a subdirectory with the host name or the node ID.

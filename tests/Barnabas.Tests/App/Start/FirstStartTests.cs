@@ -1,3 +1,5 @@
+using Barnabas.App.Start.FirstStart;
+using Barnabas.Broker.Config.Loading;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
 
@@ -89,14 +91,26 @@ public sealed class FirstStartTests : IDisposable
     [PeerTheory(Need.Linux)]
     [InlineData("KAFKA_LOG_DIRS", "/tmp")]
     [InlineData("KAFKA_METADATA_LOG_DIR", "/var/tmp")]
+    [InlineData("KAFKA_REMOTE_LOG_STORAGE_SYSTEM_ENABLE=true KAFKA_RSM_CONFIG_STORAGE_ROOT", "/var/tmp")]
     public void Unit_rejects_a_directory_that_systemd_deletes(string variable, string root)
     {
-        var unit = File.ReadLines(Checkout.At("packaging/barnabas.service"))
-            .Select(line => line.Split('=', 2))
-            .ToLookup(pair => pair[0], pair => pair[^1]);
         var path = Path.Join(root, $"{Guid.NewGuid()}");
-        AssertRejected($"{unit["Environment"].Single()} {variable}={path}", "systemd deletes the data directory");
+        AssertRejected($"{ReadUnit("Environment")} {variable}={path}", $"systemd deletes the data directory {path}");
         Assert.False(Directory.Exists(path));
+    }
+
+    [Fact]
+    public void Unit_keeps_restarting_a_node_that_fails_immediately() =>
+        Assert.Equal(("0", "5"), (ReadUnit("StartLimitIntervalSec"), ReadUnit("RestartSec")));
+
+    [PeerTheory(Need.Linux), InlineData("/var/lib/kafka", true), InlineData("/", false)]
+    public void Volume_above_the_anonymous_one_is_reported(string target, bool isReported)
+    {
+        const string Data = "/var/lib/kafka/data";
+        var problem = TemporaryDirectories.FindHiddenVolume(Data, path =>
+            path == Data ? new Mount($"/volumes/{new string('a', 64)}/_data", Data, true) : new Mount("/volumes/kafka/_data", target, true)
+        );
+        Assert.Equal(isReported, problem is not null);
     }
 
     [PeerFact(Need.Linux)]
@@ -154,6 +168,9 @@ public sealed class FirstStartTests : IDisposable
             (await InProcessCommands.RunAsync(["doctor", "-b", $"127.0.0.1:{port}"])).Output
         );
     }
+
+    private static string ReadUnit(string key) =>
+        File.ReadLines(Checkout.At("packaging/barnabas.service")).Select(line => line.Split('=', 2)).Single(pair => pair[0] == key)[1];
 
     private void AssertRejected(string variables, string message)
     {

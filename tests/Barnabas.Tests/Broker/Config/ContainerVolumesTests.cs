@@ -37,6 +37,20 @@ public sealed class ContainerVolumesTests : IDisposable
         Assert.DoesNotContain("move its files", Assert.Single(_warnings));
     }
 
+    [Theory, InlineData(".gitkeep", true), InlineData("create-topics.sh", false)]
+    public void Mount_with_other_files_gets_no_data(string file, bool isSelected)
+    {
+        var (volume, data) = (Directory.CreateDirectory(_folder.At("kafka")).FullName, _folder.At("kafka/data"));
+        File.WriteAllText(Path.Join(volume, file), "");
+        var selected = ContainerVolumes.Select(
+            _folder.At("own"),
+            [(volume, data)],
+            path => path == data ? new Mount("/srv/kafka", volume, IsWritable: true) : null,
+            _warnings
+        );
+        Assert.Equal(isSelected ? (data, 0) : (null, 1), (selected, _warnings.Count));
+    }
+
     private void Format(string name) =>
         File.WriteAllText(Path.Join(Directory.CreateDirectory(_folder.At(name)).FullName, "meta.properties"), "");
 
