@@ -31,9 +31,12 @@ internal static class ClusterRules
             : RequestAuthorization.Denied(new DescribeStatisticsResponse { ErrorCode = error });
     }
 
-    /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
+    /// <summary>
+    /// Any principal may describe the brokers. Describing the controllers requires Alter on the cluster, or ClusterAction, with which an
+    /// empty node requests the cluster ID.
+    /// </summary>
     public static RequestAuthorization Describe(Permissions permissions, DescribeClusterRequest request) =>
-        permissions.IsController && !permissions.Authorize(AclOperationCode.Alter)
+        permissions.IsController && !permissions.IsAllowed(AclOperationCode.ClusterAction) && !permissions.Authorize(AclOperationCode.Alter)
             ? RequestAuthorization.Denied(
                 new DescribeClusterResponse
                 {

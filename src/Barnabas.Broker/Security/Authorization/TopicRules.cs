@@ -76,14 +76,19 @@ internal static class TopicRules
     /// <summary>Listing offsets requires Describe on the topic.</summary>
     public static RequestAuthorization ListOffsets(Permissions permissions, ListOffsetsRequest request)
     {
-        // A follower needs these offsets to restart its log, and may fetch all records anyway.
+        // A follower needs these lookups to restart its log or to verify its leader, and may fetch all records anyway.
         if (
             request.ReplicaId >= 0
             && request.Topics
                 is [
                     {
                         Partitions: [
-                            { Timestamp: SpecialOffsets.Earliest or SpecialOffsets.EarliestLocal or SpecialOffsets.EarliestPendingUpload },
+                            {
+                                Timestamp: SpecialOffsets.Earliest
+                                    or SpecialOffsets.EarliestLocal
+                                    or SpecialOffsets.EarliestPendingUpload
+                                    or long.MaxValue
+                            },
                         ]
                     },
                 ]

@@ -48,7 +48,11 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
                 {
                     if (Topic is not { } topic)
                     {
-                        done(new TieredStorageException($"{TopicNames.RemoteLogMetadata} cannot be created yet"));
+                        done(
+                            new TieredStorageException(
+                                $"{TopicNames.RemoteLogMetadata} cannot be created yet; with ACLs, that needs Create"
+                            )
+                        );
                         return;
                     }
 

@@ -26,10 +26,28 @@ public sealed class FollowerPermissionTests : TieredNodes
         Polling.Until(() => List(replicaId: -1, SpecialOffsets.Earliest) == ErrorCode.TopicAuthorizationFailed);
         Assert.Equal(ErrorCode.None, List(replicaId: 2, SpecialOffsets.Earliest));
         Assert.Equal(ErrorCode.None, List(replicaId: 2, SpecialOffsets.EarliestLocal));
+        Assert.Equal(ErrorCode.None, List(replicaId: 2, long.MaxValue));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, List(replicaId: 2, timestamp: 0));
 
         AllowOtherUser(ResourceKind.Cluster, ResourceKinds.ClusterName);
         Polling.Until(() => List(replicaId: 2, SpecialOffsets.Earliest) == ErrorCode.TopicAuthorizationFailed);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Empty_broker_joins_with_only_ClusterAction()
+    {
+        await StartAsync(
+            broker: "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true"
+        );
+        Allow("User:ANONYMOUS", AclOperationCode.ClusterAction, ResourceKind.Cluster, ResourceKinds.ClusterName);
+        Polling.Until(() =>
+            Partition.Call<DescribeAclsResponse>(new DescribeAclsRequest(), 3).ErrorCode == ErrorCode.ClusterAuthorizationFailed
+        );
+
+        await JoinAsync().WaitAsync(TimeSpan.FromMinutes(1));
+
+        Polling.Until(() => Partition.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12).Brokers.Count == 2);
     }
 
     [Fact]
@@ -93,9 +111,11 @@ public sealed class FollowerPermissionTests : TieredNodes
         }
     }
 
-    private void AllowOtherUser(ResourceKind kind, string name)
+    private void AllowOtherUser(ResourceKind kind, string name) => Allow("User:other", AclOperationCode.Describe, kind, name);
+
+    private void Allow(string principal, AclOperationCode operation, ResourceKind kind, string name)
     {
-        const sbyte Allow = 3;
+        const sbyte AllowType = 3;
         var request = new CreateAclsRequest
         {
             Creations =
@@ -104,10 +124,10 @@ public sealed class FollowerPermissionTests : TieredNodes
                 {
                     ResourceType = (sbyte)kind,
                     ResourceName = name,
-                    Principal = "User:other",
+                    Principal = principal,
                     Host = "*",
-                    Operation = (sbyte)AclOperationCode.Describe,
-                    PermissionType = Allow,
+                    Operation = (sbyte)operation,
+                    PermissionType = AllowType,
                 },
             ],
         };
