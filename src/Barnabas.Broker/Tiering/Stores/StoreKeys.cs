@@ -42,7 +42,7 @@ internal sealed class StoreKeys(BrokerConfig config)
         {
             throw new TieredStorageException(
                 $"{store.Location} lacks {Owners}{clusterId}, so it is not the store that this cluster has used. Check the mount or the "
-                    + "rsm.config settings. If the remote records are lost for good, create that object to continue with an empty store"
+                    + "rsm.config settings. If the store is new, or the remote records are lost for good, create that object to use it"
             );
         }
 

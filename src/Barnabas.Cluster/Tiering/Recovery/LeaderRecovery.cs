@@ -165,13 +165,18 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         var start = Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0);
         if (FindEnd(catalog) is { } last)
         {
-            Run(
+            Run<RemotePrefix?>(
                 TierWork.Maintenance,
                 () =>
                 {
                     if (!Tier.Objects.HasManifest(last.Segment))
                     {
-                        return null;
+                        // A wrong store can have a claim from before the first upload, but it has none of the partition's objects.
+                        return Tier.Objects.List(Owner.Partition).Count > 0
+                            ? null
+                            : throw new TieredStorageException(
+                                "the store has none of the uploaded segments; check the mount and the rsm.config settings"
+                            );
                     }
 
                     var prefix = PrefixLoader.Load(Owner, last.Segment, start, last.End);

@@ -40,17 +40,23 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         Assert.Equal(("bcdefXYZ", 0), (moved.Read(), moved.ListOffset(SpecialOffsets.Earliest).LeaderEpoch));
     }
 
-    [Fact]
-    public async Task Leader_on_a_new_disk_waits_until_its_store_is_mounted()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Leader_on_a_new_disk_waits_until_its_store_is_mounted(bool hasOldClaim)
     {
         await StartWithHistoryAsync(OneMetadataReplica);
         var second = await JoinAsync();
         await ReassignAsync(2);
         var mountPoint = Directory.CreateDirectory($"{Root}-unmounted").FullName;
+        if (hasOldClaim)
+        {
+            LiveFolder.Copy(Path.Join(Root, "barnabas/clusters"), Path.Join(mountPoint, "barnabas/clusters"));
+        }
+
         Configure(second, $"rsm.config.storage.root={mountPoint}");
         await ReplaceDiskAsync(second);
         AwaitFailure("recovering the leader of t-0");
-        Assert.Empty(Directory.GetFileSystemEntries(mountPoint));
+        Assert.Equal(hasOldClaim, Directory.Exists(Path.Join(mountPoint, "barnabas")));
 
         await second.Stop();
         Configure(second, $"rsm.config.storage.root={Root}");
