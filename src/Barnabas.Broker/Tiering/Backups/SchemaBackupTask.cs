@@ -62,6 +62,8 @@ internal sealed class SchemaBackupTask(
         var image = broker.Metadata.Image;
         if (image.Topics.Find(StateTopics.Schemas)?.Find(0)?.Leader != broker.Config.NodeId || !TieredTopics.List(image).Any())
         {
+            // Only the leader would notice that lost versions have returned.
+            Tier.Failures.Resolve(FailureKind.Tiering, LossSubject);
             EndRound();
             return;
         }
@@ -128,7 +130,7 @@ internal sealed class SchemaBackupTask(
         {
             var problem =
                 $"{StateTopics.Schemas} lacks {Plural.Format(lost.Count, "version")} of its backup, which is kept as {name}; "
-                + "see 'Recover lost schemas' in docs/operate/restore-from-tier.md";
+                + "unless the deletion was intended, see 'Recover lost schemas' in docs/operate/restore-from-tier.md";
             _lost.AddRange(lost);
             Tier.Failures.Track(FailureKind.Tiering, LossSubject, problem);
             Tier.Warn(problem);
