@@ -43,7 +43,7 @@ internal static class TemporaryDirectories
         && Path.GetDirectoryName(inner.Target) is { } parent
         && findMount(parent) is { IsAnonymousVolume: false, Target: not "/" } outer
             ? $"the data directory {path} is an anonymous volume, which a new container loses. The volume at {outer.Target} does not "
-                + $"contain it; mount that volume at {inner.Target} instead, and copy any existing data into it"
+                + $"contain it; mount that volume at {inner.Target} instead, without its empty mount point, and copy any data into it"
             : null;
 
     private static bool IsErased(string path) =>

@@ -57,9 +57,7 @@ internal static class ContainerVolumes
         {
             found.AddRange(
                 from each in conventions
-                let mount = findMount(each.Data)
-                where mount is { IsWritable: true } && Mount.IsWithin(mount.Target, each.Volume)
-                where mount.Target == each.Data || !HasOtherFiles(mount.Target, each.Data, warnings)
+                where findMount(each.Data) is { IsWritable: true } mount && Mount.IsWithin(mount.Target, each.Volume)
                 select each.Data
             );
         }
@@ -89,22 +87,24 @@ internal static class ContainerVolumes
             return null;
         }
 
-        return found.Count == 1
-            ? first
+        foreach (var data in found.FindAll(each => !IsFormatted(each) && HasOtherContents(findMount(each)!.Target, each)))
+        {
+            warnings.Add($"{data} is not used, because its mount has other contents; to keep the data there, set KAFKA_LOG_DIRS");
+            found.Remove(data);
+        }
+
+        return found.Count <= 1
+            ? found.FirstOrDefault()
             : throw new StartupException($"each of {string.Join(", ", found)} could be the data directory; set KAFKA_LOG_DIRS");
     }
 
-    // Above its data directory, an image's volume has only directories. A folder of scripts or certificates has files.
-    private static bool HasOtherFiles(string volume, string data, List<string> warnings)
-    {
-        if (!Directory.Exists(volume) || !Directory.EnumerateFiles(volume, "*", new EnumerationOptions()).Any())
-        {
-            return false;
-        }
-
-        warnings.Add($"the mount at {volume} gets no data, because it has other files; to use it, set KAFKA_LOG_DIRS={data}");
-        return true;
-    }
+    // A folder of scripts or certificates is not a volume for data.
+    private static bool HasOtherContents(string volume, string data) =>
+        volume != data
+        && Directory.Exists(volume)
+        && Directory
+            .EnumerateFileSystemEntries(volume, "*", new EnumerationOptions())
+            .Any(entry => !Mount.IsWithin(data, entry) && Path.GetFileName(entry) is not ("config" or "logs" or "lost+found"));
 
     // Some images add a subdirectory with the host name or the node ID.
     private static IEnumerable<string> FindData(string directory) =>

@@ -37,18 +37,27 @@ public sealed class ContainerVolumesTests : IDisposable
         Assert.DoesNotContain("move its files", Assert.Single(_warnings));
     }
 
-    [Theory, InlineData(".gitkeep", true), InlineData("create-topics.sh", false)]
-    public void Mount_with_other_files_gets_no_data(string file, bool isSelected)
+    [PeerTheory(Need.Linux)]
+    [InlineData(".gitkeep", true), InlineData("config/certs/ca.pem", true)]
+    [InlineData("create-topics.sh", false), InlineData("scripts/create-topics.sh", false)]
+    public void Mount_with_other_contents_gets_no_data(string file, bool isSelected) =>
+        Assert.Equal(isSelected ? (_folder.At("kafka/data"), 0) : (null, 1), (SelectBeside(file, new string('a', 64)), _warnings.Count));
+
+    [PeerFact(Need.Linux)]
+    public void Scripts_beside_a_named_volume_cause_no_warning() =>
+        Assert.Equal((null, 0), (SelectBeside("create-topics.sh", "kafka1"), _warnings.Count));
+
+    private string? SelectBeside(string file, string ownVolume)
     {
-        var (volume, data) = (Directory.CreateDirectory(_folder.At("kafka")).FullName, _folder.At("kafka/data"));
+        var (own, volume, data) = (_folder.At("own"), _folder.At("kafka"), _folder.At("kafka/data"));
+        Directory.CreateDirectory(Path.GetDirectoryName(Path.Join(volume, file))!);
         File.WriteAllText(Path.Join(volume, file), "");
-        var selected = ContainerVolumes.Select(
-            _folder.At("own"),
+        return ContainerVolumes.Select(
+            own,
             [(volume, data)],
-            path => path == data ? new Mount("/srv/kafka", volume, IsWritable: true) : null,
+            path => path == data ? new Mount("/srv/kafka", volume, IsWritable: true) : new Mount($"/{ownVolume}/_data", own, true),
             _warnings
         );
-        Assert.Equal(isSelected ? (data, 0) : (null, 1), (selected, _warnings.Count));
     }
 
     private void Format(string name) =>
