@@ -42,13 +42,13 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
                     );
                     if (record.Value == last)
                     {
-                        await scenario.Cluster.Admin.Topics.DeleteAsync(_partition.Topic);
+                        await scenario.Cluster.DeleteTopicsAsync(_partition.Topic);
                         return;
                     }
 
                     if (last is null && recreatesAt-- == 0)
                     {
-                        await scenario.Cluster.Admin.Topics.DeleteAsync(_partition.Topic);
+                        await scenario.Cluster.DeleteTopicsAsync(_partition.Topic);
                         last = await WriteAsync(producer, "new", random.Next(2, 8));
                     }
                 }
@@ -63,7 +63,7 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
     /// <summary>Creates the topic and writes until this many records are acknowledged. Returns the last value.</summary>
     private async Task<string> WriteAsync(Producer<string, string> producer, string incarnation, int count)
     {
-        await scenario.Cluster.Admin.Topics.CreateAsync(new NewTopic(_partition.Topic, 1));
+        await scenario.Cluster.CreateTopicsAsync(new NewTopic(_partition.Topic, 1));
         var (value, end) = ("", 0L);
         while (count > 0)
         {

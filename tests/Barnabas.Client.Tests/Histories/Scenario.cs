@@ -57,7 +57,7 @@ internal sealed class Scenario : IDisposable
 
     public async Task<History> RunAsync()
     {
-        await Cluster.Admin.Topics.CreateAsync([new NewTopic(Inputs[0].Topic, Inputs.Length), new NewTopic(Output.Topic, 1)]);
+        await Cluster.CreateTopicsAsync(new NewTopic(Inputs[0].Topic, Inputs.Length), new NewTopic(Output.Topic, 1));
         Log.Add(
             new()
             {
@@ -100,7 +100,7 @@ internal sealed class Scenario : IDisposable
         await copiers.RecordCommittedAsync();
         ends[Output] = await MarkEndAsync(Output);
         await Task.WhenAll(ends.Select(end => Cluster.ReadFinalAsync(Log, end.Key, $"{end.Key}", end.Value)));
-        await Cluster.Admin.Topics.DeleteAsync([Inputs[0].Topic, Output.Topic]);
+        await Cluster.DeleteTopicsAsync(Inputs[0].Topic, Output.Topic);
         return Log.ToHistory();
     }
 

@@ -1,4 +1,6 @@
+using Barnabas.Base;
 using Barnabas.Broker;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Histories.Model;
 using Barnabas.Shared;
@@ -62,6 +64,11 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
             )
         );
 
+    public Task CreateTopicsAsync(params NewTopic[] topics) => ChangeAsync(Admin.Topics.CreateAsync(topics), ErrorCode.TopicAlreadyExists);
+
+    public Task DeleteTopicsAsync(params string[] topics) =>
+        ChangeAsync(Admin.Topics.DeleteAsync(topics), ErrorCode.UnknownTopicOrPartition);
+
     /// <summary>Moves a partition's leadership, if that is currently possible.</summary>
     public async Task MoveLeaderAsync(TopicPartition partition)
     {
@@ -122,5 +129,18 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
         await Producer.DisposeAsync();
         await Admin.DisposeAsync();
         await cluster.DisposeAsync();
+    }
+
+    // A busy host can cause a controller election, after which a broker repeats a change that has already taken effect.
+    private static async Task ChangeAsync(Task change, ErrorCode errorOfRepetition)
+    {
+        try
+        {
+            await change;
+        }
+        catch (AdminException error) when (error.Failures.All(failure => failure.Error == errorOfRepetition))
+        {
+            // Only one seed uses these names, so the earlier change was its own.
+        }
     }
 }
