@@ -44,7 +44,7 @@ public sealed class ContainerVolumesTests : IDisposable
         Assert.Equal(isSelected ? (_folder.At("kafka/data"), 0) : (null, 1), (SelectBeside(file, new string('a', 64)), _warnings.Count));
 
     [PeerFact(Need.Linux)]
-    public void Scripts_beside_a_named_volume_cause_no_warning() =>
+    public void Scripts_cause_no_warning_if_the_data_volume_is_named() =>
         Assert.Equal((null, 0), (SelectBeside("create-topics.sh", "kafka1"), _warnings.Count));
 
     private string? SelectBeside(string file, string ownVolume)
