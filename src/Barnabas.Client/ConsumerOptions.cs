@@ -289,6 +289,12 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>The listener that is notified when partitions are assigned, revoked or lost. The default is null.</summary>
     public IRebalanceListener? RebalanceListener { get; set; }
 
+    /// <summary>
+    /// Which records <c>HandleAsync</c> and hosted consumers process in offset order. A concurrency of 1 always keeps the order of each
+    /// partition. The default is <see cref="HandlerOrder.Key"/>.
+    /// </summary>
+    public HandlerOrder HandlerOrder { get; set; }
+
     /// <summary>The maximum number of records in a batch (<c>max.poll.records</c>). Must be positive. The default is unlimited.</summary>
     public int MaxPollRecords { get; set; } = int.MaxValue;
 
@@ -440,6 +446,7 @@ public sealed class ConsumerOptions : ClientOptions
             CloseTimeoutMs = DisposeTimeoutMs,
             IsResetDefault = _offsetReset is null,
             MaxPollRecords = MaxPollRecords,
+            HandlerOrder = HandlerOrder,
             AllowAutoCreateTopics = AllowAutoCreateTopics,
             ExcludeInternalTopics = ExcludeInternalTopics,
         };

@@ -59,6 +59,17 @@ public sealed class HandlingOptions
     public int Concurrency { get; set; } = 16;
 
     /// <summary>
+    /// Which records are handled in offset order: those of a key, or those of a partition. This is the consumer's
+    /// <see cref="ConsumerOptions.HandlerOrder"/>. A <see cref="Concurrency"/> of 1 always keeps the order of each partition. The default
+    /// is <see cref="HandlerOrder.Key"/>.
+    /// </summary>
+    public HandlerOrder Order
+    {
+        get => Consumer.HandlerOrder;
+        set => Consumer.HandlerOrder = value;
+    }
+
+    /// <summary>
     /// The delay before the first retry, in milliseconds. It doubles with each failure. Must not be negative. The default is 1,000.
     /// </summary>
     public int MinRetryDelayMs { get; set; } = 1000;

@@ -19,6 +19,8 @@ internal sealed record ConsumerSettings
 
     public int MaxPollRecords { get; init; } = int.MaxValue;
 
+    public HandlerOrder HandlerOrder { get; init; }
+
     public bool AllowAutoCreateTopics { get; init; }
 
     public bool ExcludeInternalTopics { get; init; } = true;

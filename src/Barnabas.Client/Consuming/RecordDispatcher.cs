@@ -43,7 +43,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
                 var record = reader.Current;
                 var offsets = trackers.GetOrAdd(record.Run);
                 offsets.Add(record.Offset, record.LeaderEpoch);
-                _lanes.Add(new LaneRecord<TKey, TValue>(record, reader.Bytes, offsets), reader.KeyHash);
+                var isByPartition = concurrency == 1 || core.Settings.HandlerOrder == HandlerOrder.Partition;
+                _lanes.Add(new LaneRecord<TKey, TValue>(record, reader.Bytes, offsets), isByPartition ? 0 : reader.KeyHash);
                 await _lanes
                     .WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token)
                     .ConfigureAwait(false);
