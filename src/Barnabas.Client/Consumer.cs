@@ -346,7 +346,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() => _core.Close(closed.SetResult));
         await closed
-            .Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _core.Settings.CloseTimeoutMs)))
+            .Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _core.Settings.CloseTimeoutMs)), ClientPlatform.Current.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _client.DisposeAsync().ConfigureAwait(false);
     }

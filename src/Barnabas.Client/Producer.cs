@@ -99,7 +99,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
                     Value = hasValue ? scratch.Value.Written : OptionalBytes.Null,
                     Headers = scratch.Headers.Written,
                     HeaderCount = headerCount,
-                    TimestampMs = (record.Timestamp ?? DateTimeOffset.UtcNow).ToUnixTimeMilliseconds(),
+                    TimestampMs = record.Timestamp?.ToUnixTimeMilliseconds() ?? ClientPlatform.Current.WallMs,
                     Id = record.Id,
                     NeedsScheduleTopic = needsScheduleTopic,
                 },

@@ -37,7 +37,9 @@ internal sealed class BatchedRequest<TKey, TResponse, TValue>(
         {
             if (attempts > 0)
             {
-                await Task.Delay((int)Backoff.GetDelayMs(attempts - 1, Random.Shared), deadline.CancellationToken).ConfigureAwait(false);
+                await ClientPlatform
+                    .DelayAsync(Backoff.GetDelayMs(attempts - 1, ClientPlatform.Current.Random), deadline.CancellationToken)
+                    .ConfigureAwait(false);
             }
 
             try

@@ -357,7 +357,9 @@ public sealed class TopicAdmin
                 break;
             }
 
-            await Task.Delay((int)backoff.GetDelayMs(attempts - 1, Random.Shared), deadline.CancellationToken).ConfigureAwait(false);
+            await ClientPlatform
+                .DelayAsync(backoff.GetDelayMs(attempts - 1, ClientPlatform.Current.Random), deadline.CancellationToken)
+                .ConfigureAwait(false);
         }
 
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));

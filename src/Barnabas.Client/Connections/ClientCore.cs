@@ -11,20 +11,20 @@ namespace Barnabas.Client.Connections;
 /// </summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
-    private readonly ClientLoopThread _thread;
+    private readonly Action _stopLoop;
 
     /// <summary>Starts the loop, without connecting.</summary>
     public ClientCore(ConnectionSettings settings, bool allowAutoCreateTopics = false)
     {
         Settings = settings;
-        _thread = new ClientLoopThread($"barnabas {settings.ClientId}");
+        (Loop, _stopLoop) = ClientPlatform.Current.StartLoop($"barnabas {settings.ClientId}");
         Endpoints = new EndpointPool(Loop, settings, new OverdueWatch(this));
         Metadata = new ClientMetadataCache(this) { AllowAutoCreateTopics = allowAutoCreateTopics };
         Coordinators = new CoordinatorCache(this);
     }
 
     /// <summary>The client's loop. Safe on any thread.</summary>
-    public Loop Loop => _thread.Loop;
+    public Loop Loop { get; }
 
     /// <summary>The connection settings. Safe on any thread.</summary>
     public ConnectionSettings Settings { get; }
@@ -43,7 +43,10 @@ internal sealed class ClientCore : IAsyncDisposable
 
     /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
     public long GetRetryBackoffMs(int attempts) =>
-        new RetryBackoff(Settings.RetryBackoffMs, Settings.MaxBackoffMs, MaxExponent: 20).GetDelayMs(attempts - 1, Random.Shared);
+        new RetryBackoff(Settings.RetryBackoffMs, Settings.MaxBackoffMs, MaxExponent: 20).GetDelayMs(
+            attempts - 1,
+            ClientPlatform.Current.Random
+        );
 
     /// <summary>Runs an action on the loop, inline if the loop is idle. Call it from any thread outside the loop.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));
@@ -127,6 +130,6 @@ internal sealed class ClientCore : IAsyncDisposable
             closed.SetResult();
         });
         await closed.Task.ConfigureAwait(false);
-        _thread.Stop();
+        _stopLoop();
     }
 }

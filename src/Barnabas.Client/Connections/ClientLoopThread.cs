@@ -18,7 +18,7 @@ internal sealed class ClientLoopThread : ILoopHost
     /// <summary>Starts the thread, which runs until <see cref="Stop"/>.</summary>
     public ClientLoopThread(string name)
     {
-        Loop = new Loop(name, this, ClientClock.Instance);
+        Loop = new Loop(name, this, ClientPlatform.Current);
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
     }
@@ -105,7 +105,7 @@ internal sealed class ClientLoopThread : ILoopHost
                 Volatile.Write(ref _sleepsUntilUs, long.MaxValue);
                 Interlocked.MemoryBarrier();
                 var dueUs = Loop.NextDueUs;
-                var remainingUs = dueUs == long.MaxValue ? long.MaxValue : dueUs - ClientClock.Instance.MonotonicUs;
+                var remainingUs = dueUs == long.MaxValue ? long.MaxValue : dueUs - ClientPlatform.Current.MonotonicUs;
                 if (remainingUs <= 0)
                 {
                     return false;

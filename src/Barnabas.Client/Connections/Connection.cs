@@ -71,7 +71,7 @@ internal sealed class Connection
         var timeoutMs = settings.ConnectTimeoutMs + (predecessor is null ? 0L : settings.RequestTimeoutMs);
         _connectTimer = new LoopTimer(loop, () => Expire(_connectTimer!, timeoutMs, DescribeSetup(settings.ConnectTimeoutMs)));
         _connectTimer.Set(timeoutMs);
-        new Thread(RunWriter) { Name = $"barnabas to {broker}", IsBackground = true }.Start();
+        ClientPlatform.Current.Connect(this, settings.ClientId);
     }
 
     public BrokerAddress Broker { get; }
@@ -225,6 +225,72 @@ internal sealed class Connection
         LastUsedUs = _waitingSinceUs = _loop.NowUs;
     }
 
+    /// <summary>Connects, and then writes the calls until the connection closes. Blocks the calling thread.</summary>
+    public void RunWriter()
+    {
+        try
+        {
+            Connect();
+            while (BeginWriting())
+            {
+                WriteWaiting();
+            }
+        }
+        catch (Exception error) when (error is not CheckFailedException)
+        {
+            var handshakeFailed = ApiVersions is null && Failure is null && error is IOException or MalformedException;
+            Close(
+                handshakeFailed && new SecurityProtocolProbe(_transport, Broker, _addressIndex, _settings).FindMismatch() is { } mismatch
+                    ? new CallFailure(ErrorCode.SaslAuthenticationFailed, mismatch, error)
+                    : ToFailure(error)
+            );
+        }
+
+        _stream?.Dispose();
+        _output.Dispose();
+    }
+
+    /// <summary>Lets calls be written to a stream whose handshake is complete.</summary>
+    public void Attach(Stream stream, BrokerApiVersions versions)
+    {
+        ApiVersions = versions;
+        _loop.PostOrRun(new ActionTask(_connectTimer.Cancel));
+        lock (_lock)
+        {
+            _stream = stream;
+        }
+    }
+
+    /// <summary>Writes the queued calls to the attached stream, for a platform without a writer thread.</summary>
+    public void Flush()
+    {
+        while (Failure is null && _waiting.Count > 0 && BeginWriting())
+        {
+            WriteWaiting();
+        }
+    }
+
+    /// <summary>Passes a response to the oldest call that was sent.</summary>
+    /// <exception cref="MalformedException">The response is malformed or unexpected.</exception>
+    public void Receive(ReadOnlySpan<byte> frame, BufferLease? block)
+    {
+        ConnectionCall? call;
+        lock (_lock)
+        {
+            if (!_sent.TryDequeue(out call))
+            {
+                throw new MalformedException("received a response without a request");
+            }
+
+            if (_isDraining)
+            {
+                Monitor.PulseAll(_lock);
+            }
+        }
+
+        Read(call, frame, block);
+    }
+
     private void Expire(ConnectionCall call) =>
         Expire(
             call.TimeoutTimer!,
@@ -288,30 +354,6 @@ internal sealed class Connection
         Close(new CallFailure(ErrorCode.NetworkException, "the connection was renewed") { IsExpected = true });
     }
 
-    private void RunWriter()
-    {
-        try
-        {
-            Connect();
-            while (BeginWriting())
-            {
-                WriteWaiting();
-            }
-        }
-        catch (Exception error) when (error is not CheckFailedException)
-        {
-            var handshakeFailed = ApiVersions is null && Failure is null && error is IOException or MalformedException;
-            Close(
-                handshakeFailed && new SecurityProtocolProbe(_transport, Broker, _addressIndex, _settings).FindMismatch() is { } mismatch
-                    ? new CallFailure(ErrorCode.SaslAuthenticationFailed, mismatch, error)
-                    : ToFailure(error)
-            );
-        }
-
-        _stream?.Dispose();
-        _output.Dispose();
-    }
-
     private void Connect()
     {
         _predecessor?.Drain();
@@ -329,12 +371,8 @@ internal sealed class Connection
 
         frames.SetMaxFrameBytes(_settings.MaxResponseBytes);
 
-        _loop.PostOrRun(new ActionTask(_connectTimer.Cancel));
         new Thread(() => RunReader(frames)) { Name = $"barnabas from {Broker}", IsBackground = true }.Start();
-        lock (_lock)
-        {
-            _stream = stream;
-        }
+        Attach(stream, ApiVersions);
     }
 
     /// <summary>
@@ -465,22 +503,7 @@ internal sealed class Connection
         {
             while (true)
             {
-                var frame = frames.ReadFrame();
-                ConnectionCall? call;
-                lock (_lock)
-                {
-                    if (!_sent.TryDequeue(out call))
-                    {
-                        throw new MalformedException("received a response without a request");
-                    }
-
-                    if (_isDraining)
-                    {
-                        Monitor.PulseAll(_lock);
-                    }
-                }
-
-                Read(call, frame, frames.Block);
+                Receive(frames.ReadFrame(), frames.Block);
             }
         }
         catch (Exception error) when (error is not CheckFailedException)

@@ -99,7 +99,7 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         ConsecutiveFailures = connection.HasResponded ? 1 : ConsecutiveFailures + 1;
         _addressIndex++;
         var backoff = new RetryBackoff(settings.ReconnectBackoffMs, settings.MaxBackoffMs, MaxExponent: 20);
-        BackoffUntilUs = loop.DueIn(backoff.GetDelayMs(ConsecutiveFailures - 1, Random.Shared));
+        BackoffUntilUs = loop.DueIn(backoff.GetDelayMs(ConsecutiveFailures - 1, ClientPlatform.Current.Random));
         if (ConsecutiveFailures is 1 or 10 or 100 && connection.Failure!.Error.IsRetriable() && (wasProbingSasl || !_probeSasl))
         {
             settings.OnWarning($"{address}: {connection.Failure!.Message}");

@@ -73,7 +73,7 @@ internal sealed class EndpointPool
                         ? 0
                         : 1 + endpoint.ConsecutiveFailures + (endpoint.IsBackingOff ? 1L << 32 : 0)
                 );
-            var ranked = (rank, Random.Shared.NextDouble());
+            var ranked = (rank, ClientPlatform.Current.Random.NextDouble());
             if (best is null || ranked.CompareTo(bestRank) < 0)
             {
                 best = endpoint;

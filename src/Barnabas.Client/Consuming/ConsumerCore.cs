@@ -99,7 +99,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <inheritdoc cref="Fetcher.VisitCount"/>
     public long FetchVisitCount => _fetcher.VisitCount;
 
-    /// <summary>When the application last requested a record, by <see cref="Environment.TickCount64"/>. Written by the read loop.</summary>
+    /// <summary>When the application last requested a record, by <see cref="ClientPlatform.NowMs"/>. Written by the read loop.</summary>
     public long LastReadMs;
 
     /// <summary>Claims the cursor for a read loop, from any thread. Throws if another loop is reading.</summary>
@@ -736,7 +736,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private (long IdleMs, string Activity) GetReaderStatus() =>
         (
-            Buffer.HasWaiter ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
+            Buffer.HasWaiter ? 0 : ClientPlatform.NowMs - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
             Buffer.Current is { Run: var run }
                 ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress"
                 : "no record was requested"

@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
 
 namespace Barnabas.Client.Consuming;
@@ -25,7 +26,7 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
     public long? BatchWaitMs { get; private set; }
 
     /// <summary>
-    /// When the read loop last stopped waiting for records, by <see cref="Environment.TickCount64"/>. The client's loop sets it, because
+    /// When the read loop last stopped waiting for records, by <see cref="ClientPlatform.NowMs"/>. The client's loop sets it, because
     /// <c>max.poll.interval.ms</c> can be checked before the read loop resumes.
     /// </summary>
     public long WaitEndMs { get; private set; }
@@ -48,13 +49,13 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
 
     public void Complete(CompletedFetch? fetched)
     {
-        WaitEndMs = IsLast ? WaitEndMs : Environment.TickCount64;
+        WaitEndMs = IsLast ? WaitEndMs : ClientPlatform.NowMs;
         _result.SetResult(fetched);
     }
 
     public void Fail(Exception error)
     {
-        WaitEndMs = Environment.TickCount64;
+        WaitEndMs = ClientPlatform.NowMs;
         _result.SetException(error);
     }
 

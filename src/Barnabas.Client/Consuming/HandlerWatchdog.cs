@@ -1,3 +1,4 @@
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Consuming;
@@ -27,7 +28,7 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
                 _cancellation = CancellationTokenSource.CreateLinkedTokenSource(stop);
             }
 
-            _work = (run, offset, Environment.TickCount64);
+            _work = (run, offset, ClientPlatform.NowMs);
             _hasWarned = false;
             return _cancellation.Token;
         }
@@ -54,7 +55,7 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
                 return;
             }
 
-            var elapsedMs = Environment.TickCount64 - startedMs;
+            var elapsedMs = ClientPlatform.NowMs - startedMs;
             if (elapsedMs >= timeoutMs / 2 && !_hasWarned)
             {
                 _hasWarned = true;

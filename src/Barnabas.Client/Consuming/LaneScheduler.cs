@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Consuming;
@@ -115,10 +116,12 @@ internal sealed class LaneScheduler<TKey, TValue>(int maxReady, int maxBytes)
         }
 
         var run = lane.Head.Record.Run;
-        var dueMs = Environment.TickCount64 + (long)delay.TotalMilliseconds;
-        while (run.State < RunState.Revoking && !drop.IsCancellationRequested && dueMs - Environment.TickCount64 is > 0 and var remainingMs)
+        var dueMs = ClientPlatform.NowMs + (long)delay.TotalMilliseconds;
+        while (run.State < RunState.Revoking && !drop.IsCancellationRequested && dueMs - ClientPlatform.NowMs is > 0 and var remainingMs)
         {
-            await Task.Delay((int)Math.Min(remainingMs, CheckIntervalMs), drop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ClientPlatform
+                .DelayAsync((int)Math.Min(remainingMs, CheckIntervalMs), drop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         lock (_lock)

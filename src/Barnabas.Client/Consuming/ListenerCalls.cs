@@ -22,7 +22,7 @@ internal sealed class ListenerCalls(ClientCore core, IRebalanceListener? listene
     }
 
     /// <summary>Lets the next call start after a time, even if earlier calls have not returned.</summary>
-    public void LimitWait(int timeoutMs) => _last = Task.WhenAny(_last, Task.Delay(Math.Max(0, timeoutMs)));
+    public void LimitWait(int timeoutMs) => _last = Task.WhenAny(_last, ClientPlatform.DelayAsync(Math.Max(0, timeoutMs)));
 
     private async Task RunAsync(Task previous, Func<ValueTask> call, Action<Exception?> next)
     {

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Serialization;
@@ -78,7 +79,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
             return ValueTask.FromCanceled<bool>(_cancellationToken);
         }
 
-        _core.LastReadMs = Environment.TickCount64;
+        _core.LastReadMs = ClientPlatform.NowMs;
         MarkProcessed();
         return TryMove() ? new ValueTask<bool>(true) : MoveToNextFetchAsync();
     }
@@ -136,7 +137,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
                     await _preparation.WaitAsync().ConfigureAwait(false);
                 }
 
-                var nowMs = _core.LastReadMs = Environment.TickCount64;
+                var nowMs = _core.LastReadMs = ClientPlatform.NowMs;
                 dueMs = dueMs == 0 && records.Count > 0 ? nowMs + maxWaitMs : dueMs;
                 long? waitMs = records.Count == 0 ? null : Math.Max(0, dueMs - nowMs);
                 if (await _core.Waiter.RequestAsync(_core.Loop, DetachFetch(), batchWaitMs: waitMs).ConfigureAwait(false) is { } fetched)
@@ -157,7 +158,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
             if (records.Count > 0)
             {
                 records.ForEach(record => record.Run.DeliveredTo = record.Offset + 1);
-                _core.LastReadMs = Environment.TickCount64;
+                _core.LastReadMs = ClientPlatform.NowMs;
                 return records;
             }
         }
@@ -195,7 +196,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
                 return false;
             }
 
-            _core.LastReadMs = Environment.TickCount64;
+            _core.LastReadMs = ClientPlatform.NowMs;
             _cursor.Begin(fetched);
             if (TryMove())
             {

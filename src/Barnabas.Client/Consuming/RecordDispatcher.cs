@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Telemetry;
 
@@ -46,7 +47,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
                 var isByPartition = concurrency == 1 || core.Settings.HandlerOrder == HandlerOrder.Partition;
                 _lanes.Add(new LaneRecord<TKey, TValue>(record, reader.Bytes, offsets), isByPartition ? 0 : reader.KeyHash);
                 await _lanes
-                    .WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token)
+                    .WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = ClientPlatform.NowMs, stop.Token)
                     .ConfigureAwait(false);
             }
         }
@@ -177,7 +178,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
         catch (PostponeException postponed) when (!stop.IsCancellationRequested)
         {
             // Like a failed attempt, this counts as a read. Many postponed keys can keep the queue full, although no handler is stuck.
-            core.LastReadMs = Environment.TickCount64;
+            core.LastReadMs = ClientPlatform.NowMs;
             span.Discard();
             return postponed.Delay;
         }
@@ -198,7 +199,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
 
             // Count a failed attempt as a read for max.poll.interval.ms, although it frees no capacity. Leaving the group would reset the
             // failure counts.
-            core.LastReadMs = Environment.TickCount64;
+            core.LastReadMs = ClientPlatform.NowMs;
             return await failed(record, error, ++lane.Failures).ConfigureAwait(false);
         }
     }

@@ -1,4 +1,5 @@
 using Barnabas.Base.Failures;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Serialization;
 using Barnabas.Protocol.Records;
@@ -74,7 +75,7 @@ internal sealed class RecordPreparation<TKey, TValue>
 
         _awaited = null;
         IsWaiting =
-            (_failures > 0 && Environment.TickCount64 < _retryAtMs)
+            (_failures > 0 && ClientPlatform.NowMs < _retryAtMs)
             || !TryPrepare(_key, record.Key, headers)
             || !TryPrepare(_value, record.Value, headers);
         return !IsWaiting;
@@ -84,7 +85,8 @@ internal sealed class RecordPreparation<TKey, TValue>
     public async Task WaitAsync()
     {
         IsWaiting = false;
-        var wait = _awaited?.WaitAsync(TimeSpan.FromMilliseconds(PollMs), _cancellationToken) ?? Task.Delay(PollMs, _cancellationToken);
+        var wait = _awaited?.WaitAsync(TimeSpan.FromMilliseconds(PollMs), ClientPlatform.Current.Time, _cancellationToken)
+            ?? ClientPlatform.DelayAsync(PollMs, _cancellationToken);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -104,7 +106,7 @@ internal sealed class RecordPreparation<TKey, TValue>
                 _onWarning(Failure);
             }
 
-            _retryAtMs = Environment.TickCount64 + Backoff.GetDelayMs(_failures++);
+            _retryAtMs = ClientPlatform.NowMs + Backoff.GetDelayMs(_failures++);
             return false;
         }
     }

@@ -21,7 +21,11 @@ internal sealed class TopicQueues
         Name = name;
         _sender = sender;
         _keyHash = settings.KeyHash;
-        _keyless = new KeylessPartitioner(settings.KeylessSpread, settings.BatchBytes, new Randomness((ulong)Random.Shared.NextInt64()));
+        _keyless = new KeylessPartitioner(
+            settings.KeylessSpread,
+            settings.BatchBytes,
+            new Randomness((ulong)ClientPlatform.Current.Random.NextInt64())
+        );
     }
 
     public string Name { get; }

@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -44,7 +45,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             TimeSpan? delay;
             try
             {
-                consumer.Core.LastReadMs = Environment.TickCount64;
+                consumer.Core.LastReadMs = ClientPlatform.NowMs;
                 await handler.HandleAsync(records, cancellationToken).ConfigureAwait(false);
                 return true;
             }
@@ -99,17 +100,17 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
         CancellationToken cancellationToken
     )
     {
-        var dueMs = Environment.TickCount64 + (long)delay.TotalMilliseconds;
+        var dueMs = ClientPlatform.NowMs + (long)delay.TotalMilliseconds;
         while (!gate.IsClosed && !IsRevoked(records))
         {
             // Waiting for a retry must not count against max.poll.interval.ms, or the consumer would leave its group.
-            var nowMs = consumer.Core.LastReadMs = Environment.TickCount64;
+            var nowMs = consumer.Core.LastReadMs = ClientPlatform.NowMs;
             if (nowMs >= dueMs)
             {
                 return true;
             }
 
-            await Task.Delay((int)Math.Min(dueMs - nowMs, _checkMs), cancellationToken).ConfigureAwait(false);
+            await ClientPlatform.DelayAsync((int)Math.Min(dueMs - nowMs, _checkMs), cancellationToken).ConfigureAwait(false);
         }
 
         return false;

@@ -1,3 +1,4 @@
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -18,7 +19,7 @@ internal sealed class ConsumerHealth(string name, Func<string?>? findObstacle = 
     /// Records an error that the loop retries. The loop counts as recovered if the error does not recur within the given time.
     /// </summary>
     public void ReportReadError(Exception error, long lastsMs) =>
-        SetFailure($"the consumer {name} cannot read: {error.Message}", error, Environment.TickCount64 + lastsMs);
+        SetFailure($"the consumer {name} cannot read: {error.Message}", error, ClientPlatform.NowMs + lastsMs);
 
     /// <summary>Records that a record blocks its partition's commits, until it is processed or the partition is revoked.</summary>
     public void ReportStuck(RawRecord record, string reason)
@@ -37,7 +38,7 @@ internal sealed class ConsumerHealth(string name, Func<string?>? findObstacle = 
     {
         lock (_lock)
         {
-            return _failure is var (description, error, expiresMs) && Environment.TickCount64 < expiresMs ? (description, error) : null;
+            return _failure is var (description, error, expiresMs) && ClientPlatform.NowMs < expiresMs ? (description, error) : null;
         }
     }
 

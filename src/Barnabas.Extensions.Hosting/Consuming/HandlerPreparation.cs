@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -41,7 +42,7 @@ internal sealed class HandlerPreparation(HandlingOptions options, ConsumerHealth
                 }
 
                 running = preparation.AsTask();
-                return await running.WaitAsync(_timeout, stopping).ConfigureAwait(false);
+                return await running.WaitAsync(_timeout, ClientPlatform.Current.Time, stopping).ConfigureAwait(false);
             }
             catch (Exception error)
             {
@@ -65,7 +66,7 @@ internal sealed class HandlerPreparation(HandlingOptions options, ConsumerHealth
         health.ReportStuck(record, $"it cannot be deserialized yet: {error.Message}");
 
         // An outage affects every waiting key, and one warning is enough.
-        var (nowMs, dueMs) = (Environment.TickCount64, Volatile.Read(ref _nextWarningMs));
+        var (nowMs, dueMs) = (ClientPlatform.NowMs, Volatile.Read(ref _nextWarningMs));
         if (nowMs >= dueMs && Interlocked.CompareExchange(ref _nextWarningMs, nowMs + WarningIntervalMs, dueMs) == dueMs)
         {
             Log.NotPrepared(logger, record.Partition.ToString(), record.Offset, error);

@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -80,7 +81,7 @@ internal sealed class HandlingLoop
                 var delayMs = Math.Clamp(_options.MaxRetryDelayMs, 1, MaxRetryDelayMs);
                 Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.AutoCommitIntervalMs + MinUnhealthyMs);
                 Log.ReadFailed(_logger, _name, delayMs, error);
-                await Task.Delay(delayMs, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ClientPlatform.DelayAsync(delayMs, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception error)
             {

@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Barnabas.Client.Serialization;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -87,7 +88,7 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
                 var delayMs = Math.Max(options.Consumer.MaxBackoffMs, 1);
                 health.ReportReadError(error, (long)delayMs + UnhealthyMs);
                 Log.ReadFailed(logger, _name, delayMs, error);
-                await Task.Delay(delayMs, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ClientPlatform.DelayAsync(delayMs, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception error)
             {

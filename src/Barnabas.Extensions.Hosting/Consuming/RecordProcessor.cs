@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
@@ -27,7 +28,11 @@ internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan 
 
     private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
     {
-        if (delay > TimeSpan.Zero && record.Timestamp + delay - DateTimeOffset.UtcNow is var dueIn && dueIn > TimeSpan.Zero)
+        if (
+            delay > TimeSpan.Zero
+            && record.Timestamp + delay - ClientPlatform.Current.Time.GetUtcNow() is var dueIn
+            && dueIn > TimeSpan.Zero
+        )
         {
             throw new PostponeException(dueIn);
         }

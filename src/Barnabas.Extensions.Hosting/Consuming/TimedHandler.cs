@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
@@ -27,14 +28,15 @@ internal sealed class TimedHandler<T>(HandlerSource<T> source, HandlingOptions o
     public async ValueTask HandleAsync(T input, CancellationToken cancellationToken)
     {
         var handle = await source(input, cancellationToken).ConfigureAwait(false);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(_timeoutMs);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(_timeoutMs), ClientPlatform.Current.Time);
+        using var link = cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), timeout);
         var token = timeout.Token;
 
         // A handler can block before its first await, so it must not run on this thread.
         var work = _abandons ? Task.Run(() => handle(input, token).AsTask(), CancellationToken.None) : handle(input, token).AsTask();
         await work.WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await work.WaitAsync(_grace, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await work.WaitAsync(_grace, ClientPlatform.Current.Time, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!work.IsCompleted && _abandons)
         {
             throw new AbandonedException($"The handler did not finish within {_timeoutMs} ms, and ignores its cancellation token.");

@@ -224,7 +224,7 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         CancellationToken cancellationToken
     )
     {
-        var grid = TimeGrid.Create(range, ClientClock.Instance.WallMs);
+        var grid = TimeGrid.Create(range, ClientPlatform.Current.WallMs);
         var request = new DescribeStatisticsRequest
         {
             Kind = (sbyte)kind,

@@ -100,7 +100,7 @@ internal sealed class UnreadRecordSearch
 
         return position with
         {
-            Seconds = Math.Max(0, ClientClock.Instance.WallMs - writtenMs) / 1000.0,
+            Seconds = Math.Max(0, ClientPlatform.Current.WallMs - writtenMs) / 1000.0,
         };
     }
 

@@ -34,7 +34,7 @@ internal sealed class ConsumerMembership : GroupMembership
     public ConsumerMembership(MemberSettings settings, IMemberHost host, IAssignmentListener listener)
         : base(settings, host, listener)
     {
-        MemberId = Guid.NewGuid().ToString();
+        MemberId = ClientPlatform.Current.CreateGuid().ToString();
         _intervalMs = settings.HeartbeatIntervalMs;
     }
 

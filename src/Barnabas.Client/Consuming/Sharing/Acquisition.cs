@@ -25,7 +25,7 @@ internal sealed class Acquisition
     private readonly int[] _states;
     private readonly CancellationTokenSource _lost = new();
     private CallFailure? _failure;
-    private long _lastProgressMs = Environment.TickCount64;
+    private long _lastProgressMs = ClientPlatform.NowMs;
     private int _nextToDeliver,
         _sentCount;
     private bool _hasUnsentMissing;
@@ -62,7 +62,7 @@ internal sealed class Acquisition
     public bool IsRenewalRequested { get; set; }
 
     /// <summary>The time since a record was last delivered or renewed by the application.</summary>
-    public long IdleMs => Environment.TickCount64 - Volatile.Read(ref _lastProgressMs);
+    public long IdleMs => ClientPlatform.NowMs - Volatile.Read(ref _lastProgressMs);
 
     /// <summary>The index of the record that <see cref="TryDeliver"/> claims next. Only the read loop reads it.</summary>
     public int NextToDeliver => _nextToDeliver;
@@ -90,7 +90,7 @@ internal sealed class Acquisition
         return true;
     }
 
-    public void NoteProgress() => Volatile.Write(ref _lastProgressMs, Environment.TickCount64);
+    public void NoteProgress() => Volatile.Write(ref _lastProgressMs, ClientPlatform.NowMs);
 
     public bool IsUnacknowledged(int index) => Volatile.Read(ref _states[index]) == Delivered;
 

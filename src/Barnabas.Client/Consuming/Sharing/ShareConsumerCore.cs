@@ -245,7 +245,7 @@ internal sealed class ShareConsumerCore
             _closeTimer.Set(IsReading ? Settings.Consumer.CloseTimeoutMs / 2 : 0);
         });
         await Task.WhenAll(left.Task, closed.Task)
-            .WaitAsync(TimeSpan.FromMilliseconds(Settings.Consumer.CloseTimeoutMs))
+            .WaitAsync(TimeSpan.FromMilliseconds(Settings.Consumer.CloseTimeoutMs), ClientPlatform.Current.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var failure = new CallFailure(ErrorCode.RequestTimedOut, "the consumer was disposed before the broker responded");
         Client.Run(() => _fetcher.Abort(failure));

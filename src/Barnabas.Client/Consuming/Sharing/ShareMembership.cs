@@ -51,7 +51,7 @@ internal sealed class ShareMembership
     }
 
     /// <summary>The member ID, in the form of a Kafka UUID. Immutable.</summary>
-    public string MemberId { get; } = Base64Url.EncodeToString(Guid.NewGuid().ToByteArray());
+    public string MemberId { get; } = Base64Url.EncodeToString(ClientPlatform.Current.CreateGuid().ToByteArray());
 
     public string[] Topics { get; private set; } = [];
 

@@ -1,3 +1,4 @@
+using Barnabas.Client.Connections;
 using Barnabas.Client.Serialization;
 using Barnabas.Client.Telemetry;
 using Barnabas.Protocol.Records;
@@ -66,13 +67,13 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
                 continue;
             }
 
-            _pacer.OnProcessed(_delivered, Environment.TickCount64 - _takenMs);
+            _pacer.OnProcessed(_delivered, ClientPlatform.NowMs - _takenMs);
             Detach();
             _acquisition = await _core
                 .TakeAsync(isPaced ? Math.Min(maxCount, _pacer.Limit) : maxCount)
                 .WaitAsync(_cancellationToken)
                 .ConfigureAwait(false);
-            _takenMs = Environment.TickCount64;
+            _takenMs = ClientPlatform.NowMs;
             maxCount = _acquisition is null ? 0 : maxCount;
         }
 
