@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
+using Barnabas.Client.Consuming.Handling;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Options;
 using Barnabas.Client.Serialization;
@@ -149,8 +150,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Processes records concurrently, while keeping the order of each key within a partition. The committed offset never advances past an
-    /// unprocessed record.
+    /// Processes records concurrently, in the order that <see cref="ConsumerOptions.HandlerOrder"/> selects. One handler receives each
+    /// partition in offset order. The committed offset never advances past an unprocessed record.
     /// </summary>
     /// <remarks>The task completes when the consumer is disposed. If a handler throws, the task waits for the running handlers and
     /// rethrows. The next read then starts at the first unprocessed record.</remarks>
@@ -168,8 +169,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     ) => HandleAsync(handle, concurrency, (_, error, _) => ValueTask.FromException<TimeSpan?>(error), cancel);
 
     /// <summary>
-    /// Processes records concurrently, with a retry policy for handlers that throw. While a record waits for its retry, later records of
-    /// its key and partition wait too, and other keys continue. A revocation does not wait for pending retries.
+    /// Processes records concurrently, with a retry policy for handlers that throw. While a record waits for its retry, the records that
+    /// must follow it wait too, and the others continue. A revocation does not wait for pending retries.
     /// </summary>
     /// <param name="handle">The handler, which runs on the thread pool.</param>
     /// <param name="concurrency">The maximum number of concurrent handlers, at least 1.</param>
@@ -177,28 +178,12 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// before the next attempt, or null to treat the record as processed. If it throws, reading stops.</param>
     /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
-    public async Task HandleAsync(
+    public Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         int concurrency,
         Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
         CancellationToken cancel = default
-    )
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
-        var openRuns = new OffsetTrackers();
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        try
-        {
-            await using var reader = CreateReader(stop.Token, ReadMode.Handlers, openRuns);
-            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency)
-                .RunAsync(reader, stop)
-                .ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
-        {
-            throw new OperationCanceledException(cancel);
-        }
-    }
+    ) => HandleAsync(handle, concurrency, failed, drainMs: 0, stop: CancellationToken.None, abort: cancel);
 
     /// <inheritdoc/>
     public void Seek(TopicPartition partition, long offset)
@@ -307,6 +292,52 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <summary>The blocking form of <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
+    /// <summary>
+    /// Processes records until <paramref name="stop"/> is canceled. It then finishes the records that precede a started one, for about
+    /// <paramref name="drainMs"/> at most. Only <paramref name="abort"/> cancels the running handlers.
+    /// </summary>
+    internal async Task HandleAsync(
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
+        long drainMs,
+        CancellationToken stop,
+        CancellationToken abort
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
+        using var scheduler = new HandlerScheduler(_core, concurrency);
+        using var aborting = CancellationTokenSource.CreateLinkedTokenSource(abort);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(aborting.Token);
+        using var stopping = stop.Register(() =>
+        {
+            scheduler.Drain(ClientPlatform.NowMs + drainMs);
+            reading.Cancel();
+        });
+        try
+        {
+            var reader = CreateReader(reading.Token, ReadMode.Handlers, scheduler);
+            await using var _ = reader.ConfigureAwait(false);
+            await new RecordDispatcher<TKey, TValue>(_core, scheduler, handle, failed, concurrency)
+                .RunAsync(reader, aborting)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (abort.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(abort);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            foreach (var (run, repeated) in scheduler.FindUnfinished().Where(each => each.Repeated > 0))
+            {
+                _core.OnWarning(
+                    $"{run.TopicPartition}: {repeated} handled records will be delivered again, because the record at offset "
+                        + $"{run.ProcessedTo} is failing, or could not be handled within the drain timeout of {drainMs} ms"
+                );
+            }
+        }
+    }
+
     private static void Validate(TopicPartition topicPartition, string parameter)
     {
         if (string.IsNullOrEmpty(topicPartition.Topic) || topicPartition.Partition < 0)
@@ -354,11 +385,11 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     private ReadLoop<TKey, TValue> CreateReader(
         CancellationToken cancellationToken,
         ReadMode mode = ReadMode.Records,
-        OffsetTrackers? openRuns = null
+        HandlerScheduler? scheduler = null
     )
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);
-        return new ReadLoop<TKey, TValue>(_core, _keys, _values, mode, openRuns, cancellationToken);
+        return new ReadLoop<TKey, TValue>(_core, _keys, _values, mode, scheduler, cancellationToken);
     }
 
     private void Subscribe(string[] topics, string? pattern) =>

@@ -71,7 +71,9 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Runs handlers concurrently, in order for each key. The first handler that throws ends the call.</summary>
+    /// <summary>
+    /// Runs handlers concurrently, in the order of <see cref="ConsumerOptions.HandlerOrder"/>. The first handler that throws ends the call.
+    /// </summary>
     Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         int concurrency,
@@ -79,8 +81,8 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     );
 
     /// <summary>
-    /// Runs handlers concurrently, in order for each key. After a failure, <paramref name="failed"/> returns the delay before the next
-    /// attempt, or null to skip the record.
+    /// Runs handlers concurrently, in the order of <see cref="ConsumerOptions.HandlerOrder"/>. After a failure, <paramref name="failed"/>
+    /// returns the delay before the next attempt, or null to skip the record.
     /// </summary>
     Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,

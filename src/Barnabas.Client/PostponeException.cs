@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace Barnabas.Client;
 
 /// <summary>
-/// Thrown by a record handler to have the record delivered again after a delay, without counting a failure. Later records of the same key
-/// wait, and other keys continue.
+/// Thrown by a record handler to have the record delivered again after a delay, without counting a failure. The records that must follow
+/// it wait, and the others continue.
 /// </summary>
 /// <param name="rest">The value of <see cref="Delay"/>.</param>
 public sealed class PostponeException(TimeSpan rest) : Exception($"The record is postponed by {rest}.")

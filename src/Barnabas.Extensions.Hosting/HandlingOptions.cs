@@ -114,6 +114,12 @@ public sealed class HandlingOptions
         set => AttemptTimeoutMs = Durations.ToMs(value, 1);
     }
 
+    /// <summary>
+    /// How long a stopping consumer continues with queued records that precede a started one, so that the handled records can be committed.
+    /// It does not limit a running handler. Keep it below the host's shutdown timeout. Must not be negative. The default is 25 seconds.
+    /// </summary>
+    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(25);
+
     /// <summary>The maximum number of records that a batch handler receives in one call. Must be at least 1. The default is 500.</summary>
     public int MaxBatchSize { get; set; } = 500;
 

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Consuming.Handling;
 using Barnabas.Client.Consuming.Membership;
 using Barnabas.Client.Consuming.Offsets;
 
@@ -39,7 +40,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Settings = settings;
         _listenerCalls = new ListenerCalls(core, listener);
         _fetcher = new Fetcher(core, settings, _assigned, this);
-        Buffer = new FetchBuffer(_fetcher);
+        Buffer = new FetchBuffer(_fetcher, new ParkedFetches(_fetcher, _assigned, settings.MaxBufferedBytes / 2));
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
         Errors = new ReadErrors(Buffer);
         _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
@@ -93,8 +94,14 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     public IReadOnlyDictionary<TopicPartition, AssignedPartition> Assigned => _assigned;
 
+    /// <summary>The number of assigned partitions. Safe on any thread, where it may be outdated.</summary>
+    public int AssignedCount => _assigned.Count;
+
+    /// <summary>The scheduler of a read loop in <see cref="ReadMode.Handlers"/>, or null.</summary>
+    public HandlerScheduler? Handlers { get; set; }
+
     /// <summary>The number of prefetched bytes.</summary>
-    public long BufferedBytes => _fetcher.BufferedBytes;
+    public long BufferedBytes => Buffer.Bytes;
 
     /// <inheritdoc cref="Fetcher.VisitCount"/>
     public long FetchVisitCount => _fetcher.VisitCount;
@@ -184,17 +191,31 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         _fetcher.SendFetches();
     }
 
-    /// <summary>Signals that a handler has finished a record of a partition that is being revoked. Safe on any thread.</summary>
+    /// <summary>Signals that a partition that is being revoked has no record in progress. Safe on any thread.</summary>
     public void OnHandlerFinished() => Loop.Post(new ActionTask(CompleteIdleRevocations));
+
+    /// <summary>Signals that the handlers need more records of a run that was throttled. Safe on any thread.</summary>
+    public void OnThrottleEnded(PartitionRun run) =>
+        Loop.Post(
+            new ActionTask(() =>
+            {
+                Buffer.Resume(run);
+                _fetcher.SendFetches();
+            })
+        );
 
     /// <summary>
     /// Restarts reading a partition at the first unprocessed record of this run, unless the run was replaced or is being revoked.
     /// </summary>
-    public void Rewind(PartitionRun run)
+    /// <param name="run">The run.</param>
+    /// <param name="delayMs">The time before the partition is fetched again.</param>
+    public void Rewind(PartitionRun run, long delayMs = 0)
     {
         if (_assigned.TryGetValue(run.TopicPartition, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsRevoking)
         {
-            StartRun(assigned, run.ProcessedTo, run.ProcessedEpoch, run.TopicId).SettledTo = run.SettledTo;
+            run.Successor = StartRun(assigned, run.ProcessedTo, run.ProcessedEpoch, run.TopicId);
+            run.Successor.SettledTo = run.SettledTo;
+            assigned.BackoffUntilUs = Loop.DueIn(delayMs);
             _fetcher.SendFetches();
         }
     }
@@ -262,6 +283,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         if (assigned is { Run: { } run, IsRevoking: false })
         {
             run.State = RunState.Active;
+            Handlers?.OnStateChanged(run);
             _fetcher.SendFetches();
         }
 
@@ -458,8 +480,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 && ReferenceEquals(assigned.Run, returned.Run)
             )
             {
-                assigned.FetchOffset = returned.Position;
-                assigned.FetchEpoch = returned.PositionEpoch;
+                assigned.FetchAgain(returned);
             }
         }
 
@@ -640,12 +661,13 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private PartitionRun StartRun(AssignedPartition assigned, long offset, int epoch, Uuid topicId, long committed = -1)
     {
         var before = assigned.Run;
+        var run = assigned.StartRun(offset, epoch, topicId);
         if (before is not null)
         {
             Buffer.Drop(before);
+            Handlers?.OnStateChanged(before);
         }
 
-        var run = assigned.StartRun(offset, epoch, topicId);
         run.HasInheritedRecords = before is { HasUncommittedRecords: true };
         Commits.Ledger.Begin(run, committed);
         return run;
@@ -657,10 +679,10 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         if (assigned.Run is { } run)
         {
             run.State = state;
+            Handlers?.OnStateChanged(run);
             if (Buffer.Drop(run) is { } first)
             {
-                assigned.FetchOffset = first.Position;
-                assigned.FetchEpoch = first.PositionEpoch;
+                assigned.FetchAgain(first);
             }
         }
     }
@@ -675,6 +697,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 run.IsUnassigned = true;
                 Transactions.Add(run, Buffer.Current?.Run);
                 Buffer.Drop(run);
+                run.State = RunState.Invalid;
+                Handlers?.OnStateChanged(run);
             }
 
             assigned.EndRun();
@@ -688,7 +712,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         {
             if (
                 !revocation.Partitions.Any(each =>
-                    Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }
+                    Buffer.Current?.Run.TopicPartition == each.TopicPartition
+                    || each.Run is { HasActiveWork: true }
+                    || Handlers?.IsBusy(each.TopicPartition) == true
                 )
             )
             {
@@ -711,6 +737,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             var owned = FindRemaining(revocation);
             foreach (var partition in owned)
             {
+                // A handler that has outlasted the revocation would overlap with the partition's next owner.
+                _assigned[partition].Run?.IsLost = !_isClosed;
                 Drop(partition);
             }
 
@@ -734,13 +762,14 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.TopicPartition), assigned);
 
-    private (long IdleMs, string Activity) GetReaderStatus() =>
-        (
-            Buffer.HasWaiter ? 0 : ClientPlatform.NowMs - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
-            Buffer.Current is { Run: var run }
-                ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress"
-                : "no record was requested"
-        );
+    private (long IdleMs, string Activity) GetReaderStatus()
+    {
+        var idleMs = ClientPlatform.NowMs - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs);
+        return Handlers is { IsSaturated: true } ? (idleMs, "all handlers have been busy")
+            : Buffer.Current is { Run: var run }
+                ? (idleMs, $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress")
+            : (Buffer.HasWaiter ? 0 : idleMs, "no record was requested");
+    }
 
     private void FailIfFinal(AssignedPartition assigned, CallFailure failure)
     {

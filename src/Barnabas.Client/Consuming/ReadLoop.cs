@@ -3,7 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
-using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Client.Consuming.Handling;
 using Barnabas.Client.Serialization;
 using Barnabas.Client.Telemetry;
 using Barnabas.Protocol.Records;
@@ -22,12 +22,13 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     private readonly CancellationToken _cancellationToken;
     private readonly CancellationTokenRegistration _registration;
     private readonly ReadMode _mode;
-    private readonly OffsetTrackers? _trackers;
+    private readonly HandlerScheduler? _scheduler;
     private IDeserializer<TKey> _keys;
     private IDeserializer<TValue> _values;
     private int _delivered;
     private long _batchBytes;
-    private bool _isDisposed,
+    private bool _isStopped,
+        _isDisposed,
         _copiesHeaders;
 
     /// <summary>Claims the consumer's cursor.</summary>
@@ -35,14 +36,14 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     /// <param name="keys">The key deserializer.</param>
     /// <param name="values">The value deserializer.</param>
     /// <param name="mode">How records are marked as processed.</param>
-    /// <param name="trackers">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
+    /// <param name="scheduler">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
     /// <param name="cancellationToken">Ends the loop.</param>
     public ReadLoop(
         ConsumerCore core,
         IDeserializer<TKey> keys,
         IDeserializer<TValue> values,
         ReadMode mode,
-        OffsetTrackers? trackers,
+        HandlerScheduler? scheduler,
         CancellationToken cancellationToken
     )
     {
@@ -51,7 +52,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         _values = values;
         _preparation = RecordPreparation<TKey, TValue>.Create(keys, values, core.OnWarning, cancellationToken);
         _mode = mode;
-        _trackers = trackers;
+        _scheduler = scheduler;
         _cancellationToken = cancellationToken;
         _cursor = core.BeginReading(mode);
         _copiesHeaders = mode != ReadMode.Records;
@@ -70,6 +71,9 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
 
     /// <summary>The size of the current key and value.</summary>
     public int Bytes { get; private set; }
+
+    /// <summary>The size of the current record in its batch, including its headers.</summary>
+    public int EncodedBytes => _cursor.RecordBytes.Length;
 
     /// <summary>Marks the current record as processed, and moves to the next.</summary>
     public ValueTask<bool> MoveNextAsync()
@@ -164,18 +168,26 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the loop, and returns the unprocessed records to the buffer, so that the next loop starts with them.</summary>
+    /// <summary>Returns the unprocessed records to the buffer, so that the next loop starts with them. No move may follow.</summary>
+    public async ValueTask StopAsync()
+    {
+        if (!_isStopped)
+        {
+            _isStopped = true;
+            await _registration.DisposeAsync().ConfigureAwait(false);
+            await _core.Waiter.RequestAsync(_core.Loop, DetachFetch(), isLast: true).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Stops the loop, and lets another one begin.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_isDisposed)
+        if (!_isDisposed)
         {
-            return;
+            _isDisposed = true;
+            await StopAsync().ConfigureAwait(false);
+            _core.EndReading();
         }
-
-        _isDisposed = true;
-        await _registration.DisposeAsync().ConfigureAwait(false);
-        await _core.Waiter.RequestAsync(_core.Loop, DetachFetch(), isLast: true).ConfigureAwait(false);
-        _core.EndReading();
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -266,9 +278,9 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
             _delivered = 0;
         }
 
-        if (_trackers is not null && _cursor.HasData)
+        if (_scheduler is not null && _cursor.HasData)
         {
-            _trackers.GetOrAdd(_cursor.Run).AdvanceTo(_cursor.ReadTo, _cursor.ReadEpoch);
+            _scheduler.AdvanceTo(_cursor.Run, _cursor.ReadTo, _cursor.ReadEpoch);
         }
 
         return _cursor.End(advanceAll: _mode != ReadMode.Records);
@@ -276,13 +288,18 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
 
     private bool TryMove()
     {
+        if (_scheduler is not null && _cursor is { HasData: true, Run.IsThrottled: true })
+        {
+            return false;
+        }
+
         if (!_cursor.TryNext(out var record) || (_preparation is not null && !TryPrepare(_preparation, record)))
         {
             return false;
         }
 
         var cursor = _cursor;
-        KeyHash = _trackers is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
+        KeyHash = _scheduler is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
         Bytes = record.Key.Span.Length + record.Value.Span.Length;
         Current = new ConsumeRecord<TKey, TValue>(
             cursor.Run,

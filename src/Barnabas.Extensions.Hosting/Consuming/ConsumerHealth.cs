@@ -71,11 +71,19 @@ internal sealed class ConsumerHealth(string name, Func<string?>? findObstacle = 
 
     private void RemoveResolved()
     {
-        foreach (var (run, (offset, _)) in _stuck)
+        foreach (var (run, stuck) in _stuck.Where(each => each.Key.IsInvalid || each.Key.ProcessedTo > each.Value.Offset).ToArray())
         {
-            if (run.IsInvalid || run.ProcessedTo > offset)
+            _stuck.Remove(run);
+            var current = run;
+            while (current.Successor is { } successor)
             {
-                _stuck.Remove(run);
+                current = successor;
+            }
+
+            // After a rewind, the same record still blocks the partition.
+            if (!current.IsInvalid && current.ProcessedTo <= stuck.Offset)
+            {
+                _stuck.TryAdd(current, stuck);
             }
         }
     }

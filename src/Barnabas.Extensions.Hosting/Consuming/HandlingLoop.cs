@@ -4,6 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
+/// <summary>Handles records until the host stops, or reading fails.</summary>
+/// <param name="consumer">The consumer.</param>
+/// <param name="stopping">Ends reading, but lets the running handlers finish.</param>
+/// <param name="abort">Cancels the running handlers.</param>
+internal delegate Task Processor(Consumer<byte[]?, byte[]?> consumer, CancellationToken stopping, CancellationToken abort);
+
 /// <summary>
 /// Runs one consumer from the host's start to its stop, and retries after read errors. Owned by its <see cref="HostedConsumer"/>.
 /// </summary>
@@ -16,8 +22,6 @@ internal sealed class HandlingLoop
     private readonly HandlingOptions _options;
     private readonly ILogger _logger;
     private readonly Consumer<byte[]?, byte[]?> _consumer;
-    private readonly CancellationTokenSource _stopping = new(),
-        _abort = new();
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Creates the consumer and subscribes, without reading.</summary>
@@ -34,43 +38,32 @@ internal sealed class HandlingLoop
 
     public ConsumerHealth Health { get; }
 
-    /// <summary>Admits handler calls until the host stops.</summary>
-    public WorkGate Gate { get; } = new();
-
-    /// <summary>Canceled when the host begins to stop.</summary>
-    public CancellationToken Stopping => _stopping.Token;
-
     /// <summary>Starts reading with a processor.</summary>
-    public void Start(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process) => _loop = Task.Run(() => RunAsync(process));
+    public void Start(Processor process, CancellationToken stopping, CancellationToken abort) =>
+        _loop = Task.Run(() => RunAsync(process, stopping, abort), CancellationToken.None);
 
-    /// <summary>Stops the loop after the running handlers finish, or when the shutdown timeout expires.</summary>
-    public async Task StopAsync(CancellationToken shutdownTimeout)
+    /// <summary>Waits for the stopping loop until the shutdown timeout, then commits the processed records and leaves the group.</summary>
+    public async Task CloseAsync(CancellationToken abort)
     {
-        var finished = Gate.CloseAsync();
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await finished.WaitAsync(shutdownTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!finished.IsCompleted)
+        await _loop.WaitAsync(abort).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_loop.IsCompleted)
         {
             Log.CutOff(_logger, _name);
-            await _abort.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await _consumer.DisposeAsync().ConfigureAwait(false);
-        if (finished.IsCompleted)
-        {
-            await _loop.ConfigureAwait(false);
-        }
     }
 
-    private async Task RunAsync(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process)
+    private async Task RunAsync(Processor process, CancellationToken stopping, CancellationToken abort)
     {
-        while (!Gate.IsClosed)
+        while (!stopping.IsCancellationRequested)
         {
             try
             {
-                await process(_consumer, _abort.Token).ConfigureAwait(false);
+                await process(_consumer, stopping, abort).ConfigureAwait(false);
             }
-            catch (Exception error) when (_abort.IsCancellationRequested || (Gate.IsClosed && error is ObjectDisposedException))
+            catch (Exception error)
+                when (abort.IsCancellationRequested || (stopping.IsCancellationRequested && error is OperationCanceledException))
             {
                 // This is expected while the host stops.
             }
@@ -81,7 +74,7 @@ internal sealed class HandlingLoop
                 var delayMs = Math.Clamp(_options.MaxRetryDelayMs, 1, MaxRetryDelayMs);
                 Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.AutoCommitIntervalMs + MinUnhealthyMs);
                 Log.ReadFailed(_logger, _name, delayMs, error);
-                await ClientPlatform.DelayAsync(delayMs, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ClientPlatform.DelayAsync(delayMs, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception error)
             {

@@ -1,5 +1,4 @@
 using Barnabas.Client;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -15,13 +14,11 @@ internal sealed class HostedConsumer(
     FailedRecordForwarder forwarder,
     BarnabasHealthCheck health,
     ILogger logger
-) : IHostedService, IAsyncDisposable, IDisposable
+) : HostedReader
 {
     private const string HangReason = "its handler ignores the cancellation token and does not return";
 
     private readonly List<HandlingLoop> _loops = [];
-    private readonly Lock _lock = new();
-    private Task? _stopped;
 
     /// <summary>Splits a comma-separated list of topics.</summary>
     /// <exception cref="ArgumentException">The list is empty.</exception>
@@ -30,14 +27,14 @@ internal sealed class HostedConsumer(
             ? names
             : throw new ArgumentException($"The consumer of group {groupId} has no topic. Pass at least one topic name.");
 
-    /// <summary>Starts the loops without waiting for a broker.</summary>
-    /// <exception cref="ArgumentException">The options are invalid, or contain no bootstrap server.</exception>
-    public Task StartAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public override Task StartAsync(CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptTimeoutMs, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout, TimeSpan.Zero);
         var names = SplitTopics(topics, options.Consumer.GroupId);
         options.Backoff?.Validate(options, names);
 
@@ -65,24 +62,10 @@ internal sealed class HostedConsumer(
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits for running handlers until the host's shutdown timeout, then commits the processed records.</summary>
-    public Task StopAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    protected override async Task CloseAsync()
     {
-        lock (_lock)
-        {
-            return _stopped ??= StopLoopsAsync(cancellationToken);
-        }
-    }
-
-    /// <summary>Stops a consumer whose host was not stopped, for example after a failed start. Running handlers are canceled.</summary>
-    public ValueTask DisposeAsync() => new(StopAsync(new CancellationToken(canceled: true)));
-
-    /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
-
-    private async Task StopLoopsAsync(CancellationToken shutdownTimeout)
-    {
-        await Task.WhenAll(_loops.Select(loop => loop.StopAsync(shutdownTimeout))).ConfigureAwait(false);
+        await Task.WhenAll(_loops.Select(loop => loop.CloseAsync(Abort))).ConfigureAwait(false);
         await forwarder.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -93,18 +76,19 @@ internal sealed class HostedConsumer(
         var loop = new HandlingLoop(names, options, health, logger);
         _loops.Add(loop);
         var policy = new FailurePolicy(options, isRetryTopic: stage > 0, next, forwarder, loop.Health, logger);
-        var preparation = new HandlerPreparation(options, loop.Health, logger, loop.Stopping);
+        var preparation = new HandlerPreparation(options, loop.Health, logger, Stopping);
         if (stage == 0 && handlers.Batch is { } handleBatch)
         {
             var source = preparation.Guard(handleBatch, records => records[0]);
             var handler = new TimedHandler<RawRecord[]>(source, options, records => loop.Health.ReportStuck(records[0], HangReason));
-            loop.Start(new BatchProcessor(handler, options, policy, loop.Gate).RunAsync);
+            loop.Start(new BatchProcessor(handler, options, policy).RunAsync, Stopping, Abort);
         }
         else
         {
             var source = preparation.Guard(handlers.Record, record => record);
             var handler = new TimedHandler<RawRecord>(source, options, record => loop.Health.ReportStuck(record, HangReason));
-            loop.Start(new RecordProcessor(handler, delay, handlers.Batch is null ? options.Concurrency : 1, policy, loop.Gate).RunAsync);
+            var concurrency = handlers.Batch is null ? options.Concurrency : 1;
+            loop.Start(new RecordProcessor(handler, delay, concurrency, options.DrainTimeout, policy).RunAsync, Stopping, Abort);
         }
     }
 }

@@ -1,7 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Serialization;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
@@ -15,22 +14,17 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
     IDeserializer<TValue>? values,
     BarnabasHealthCheck healthCheck,
     ILogger logger
-) : IHostedService, IAsyncDisposable, IDisposable
+) : HostedReader
 {
     /// <summary>The time for which a read error makes the consumer unhealthy, in addition to the delay before the retry.</summary>
     private const int UnhealthyMs = 5000;
 
     private readonly string _name = $"{options.Consumer.GroupId} of {topics}";
-    private readonly CancellationTokenSource _stop = new(),
-        _abort = new();
-    private readonly Lock _lock = new();
     private ShareConsumer<TKey, TValue>? _consumer;
     private Task _loop = Task.CompletedTask;
-    private Task? _stopped;
 
-    /// <summary>Starts reading without waiting for a broker.</summary>
-    /// <exception cref="ArgumentException">The options are invalid, or contain no bootstrap server.</exception>
-    public Task StartAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public override Task StartAsync(CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
         var names = HostedConsumer.SplitTopics(topics, options.Consumer.GroupId);
@@ -42,29 +36,13 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits for running handlers until the host's shutdown timeout, then acknowledges and releases the records.</summary>
-    public Task StopAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    protected override async Task CloseAsync()
     {
-        lock (_lock)
-        {
-            return _stopped ??= StopConsumerAsync(cancellationToken);
-        }
-    }
-
-    /// <summary>Stops a consumer whose host was not stopped, for example after a failed start. Running handlers are canceled.</summary>
-    public ValueTask DisposeAsync() => new(StopAsync(new CancellationToken(canceled: true)));
-
-    /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
-
-    private async Task StopConsumerAsync(CancellationToken shutdownTimeout)
-    {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.WaitAsync(shutdownTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _loop.WaitAsync(Abort).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_loop.IsCompleted)
         {
             Log.CutOff(logger, _name);
-            await _abort.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await (_consumer?.DisposeAsync() ?? default).ConfigureAwait(false);
@@ -72,13 +50,14 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
 
     private async Task RunAsync(ShareConsumer<TKey, TValue> consumer, ConsumerHealth health)
     {
-        while (!_stop.IsCancellationRequested)
+        while (!Stopping.IsCancellationRequested)
         {
             try
             {
-                await consumer.HandleAsync(handle, options.Concurrency, LogFailure, _stop.Token, _abort.Token).ConfigureAwait(false);
+                await consumer.HandleAsync(handle, options.Concurrency, LogFailure, Stopping, Abort).ConfigureAwait(false);
             }
-            catch (Exception error) when (_stop.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
+            catch (Exception error)
+                when (Stopping.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
             {
                 // This is expected while the host stops.
             }
@@ -88,7 +67,7 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
                 var delayMs = Math.Max(options.Consumer.MaxBackoffMs, 1);
                 health.ReportReadError(error, (long)delayMs + UnhealthyMs);
                 Log.ReadFailed(logger, _name, delayMs, error);
-                await ClientPlatform.DelayAsync(delayMs, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ClientPlatform.DelayAsync(delayMs, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception error)
             {

@@ -3,71 +3,38 @@ using Barnabas.Client.Connections;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Passes single records to a handler, concurrently for different keys. Immutable.</summary>
+/// <summary>Passes single records to concurrent handlers. Immutable.</summary>
 /// <param name="handler">The application's handler.</param>
 /// <param name="delay">The delay of a retry topic, or zero.</param>
 /// <param name="concurrency">The maximum number of concurrent handlers.</param>
+/// <param name="drainTimeout">How long queued records may still be handled after the host has begun to stop.</param>
 /// <param name="policy">Decides what happens to failed records.</param>
-/// <param name="gate">Closes when the host stops.</param>
-internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan delay, int concurrency, FailurePolicy policy, WorkGate gate)
+internal sealed class RecordProcessor(
+    TimedHandler<RawRecord> handler,
+    TimeSpan delay,
+    int concurrency,
+    TimeSpan drainTimeout,
+    FailurePolicy policy
+)
 {
-    /// <summary>
-    /// The delay for records that arrive during shutdown. It outlasts the consumer, so these records stay uncommitted and are delivered
-    /// again after a restart.
-    /// </summary>
-    private static readonly TimeSpan ShutdownDelay = TimeSpan.FromDays(1);
-
-    /// <summary>Reads until the consumer is disposed or fails.</summary>
-    public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) =>
+    /// <inheritdoc cref="Processor"/>
+    public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken stopping, CancellationToken abort) =>
         consumer.HandleAsync(
             HandleAsync,
             concurrency,
-            (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken),
-            cancellationToken
+            (record, error, failures) => OnFailureAsync(record, error, failures, abort),
+            (long)drainTimeout.TotalMilliseconds,
+            stopping,
+            abort
         );
 
-    private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
-    {
-        if (
-            delay > TimeSpan.Zero
-            && record.Timestamp + delay - ClientPlatform.Current.Time.GetUtcNow() is var dueIn
-            && dueIn > TimeSpan.Zero
-        )
-        {
-            throw new PostponeException(dueIn);
-        }
+    private ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken) =>
+        delay > TimeSpan.Zero && record.Timestamp + delay - ClientPlatform.Current.Time.GetUtcNow() is var dueIn && dueIn > TimeSpan.Zero
+            ? throw new PostponeException(dueIn)
+            : handler.HandleAsync(record, cancellationToken);
 
-        if (!gate.TryEnter())
-        {
-            throw new PostponeException(ShutdownDelay);
-        }
-
-        try
-        {
-            await handler.HandleAsync(record, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            gate.Leave();
-        }
-    }
-
-    private async ValueTask<TimeSpan?> OnFailureAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
-    {
-        if (!gate.TryEnter())
-        {
-            return ShutdownDelay;
-        }
-
-        try
-        {
-            return await policy.TryForwardAsync(record, error, failures, cancellationToken).ConfigureAwait(false)
-                ? null
-                : policy.BackOff(record, 1, error, failures);
-        }
-        finally
-        {
-            gate.Leave();
-        }
-    }
+    private async ValueTask<TimeSpan?> OnFailureAsync(RawRecord record, Exception error, int failures, CancellationToken abort) =>
+        await policy.TryForwardAsync(record, error, failures, abort).ConfigureAwait(false)
+            ? null
+            : policy.BackOff(record, 1, error, failures);
 }

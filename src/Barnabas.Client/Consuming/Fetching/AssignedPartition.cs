@@ -52,6 +52,13 @@ internal sealed class AssignedPartition(TopicPartition partition)
         set => Change(ref field, value);
     }
 
+    /// <summary>Whether enough data of the partition is parked. No further fetch is sent, but a response in flight is accepted.</summary>
+    public bool IsHeld
+    {
+        get;
+        set => Change(ref field, value);
+    }
+
     /// <summary>Whether the partition is being revoked, which stops fetching.</summary>
     public bool IsRevoking
     {
@@ -136,6 +143,9 @@ internal sealed class AssignedPartition(TopicPartition partition)
 
     /// <summary>Whether a topic ID belongs to a deleted topic of this name.</summary>
     public bool IsDeleted(Uuid topicId) => _deletedTopicIds?.Contains(topicId) == true;
+
+    /// <summary>Moves the fetch position back to the unread part of data that is dropped.</summary>
+    public void FetchAgain(CompletedFetch dropped) => (FetchOffset, FetchEpoch) = (dropped.Position, dropped.PositionEpoch);
 
     /// <summary>Records that a fetch of the current run succeeded.</summary>
     public void ConfirmFetch()

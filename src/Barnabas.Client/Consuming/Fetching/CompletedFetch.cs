@@ -11,8 +11,8 @@ namespace Barnabas.Client.Consuming.Fetching;
 /// </summary>
 internal sealed class CompletedFetch
 {
-    private readonly BufferLease _frame;
-    private readonly int _recordsPosition;
+    private BufferLease _frame;
+    private int _recordsPosition;
 
     /// <summary>Takes ownership of one reference to the frame.</summary>
     public CompletedFetch(PartitionRun run, BufferLease frame, int recordsPosition, int length, AbortedTransaction[] aborted)
@@ -44,6 +44,9 @@ internal sealed class CompletedFetch
     /// <summary>The leader epoch of the last batch.</summary>
     public required int EndEpoch { get; init; }
 
+    /// <summary>Whether the data was copied out of its response, and no longer counts toward the fetcher's budget.</summary>
+    public bool IsCopy { get; private set; }
+
     public ReadOnlySpan<byte> Records => _frame.Span.Slice(_recordsPosition, Length);
 
     /// <summary>Returns the size of the complete batches at the start of fetched data, and the header of the last.</summary>
@@ -58,6 +61,15 @@ internal sealed class CompletedFetch
         }
 
         return length;
+    }
+
+    /// <summary>Copies the data, which would otherwise keep the whole response in memory.</summary>
+    public void Copy()
+    {
+        var copy = BufferPool.RentUnpooled(Length);
+        Records.CopyTo(copy.Span);
+        _frame.Release();
+        (_frame, _recordsPosition, IsCopy) = (copy, 0, true);
     }
 
     /// <summary>Releases the frame. Call it exactly once.</summary>

@@ -30,7 +30,13 @@ internal interface IFetchListener
 /// </summary>
 internal sealed class Fetcher
 {
+    /// <summary>The longest wait of a fetch that omits a held partition, which cannot be fetched again until that fetch returns.</summary>
+    private const int MaxWaitWhileHeldMs = 50;
+
+    private const int MinShareBytes = 64 << 10;
+
     private readonly Dictionary<int, Source> _sources = [];
+    private readonly HashSet<AssignedPartition> _held = [];
     private readonly Queue<AssignedPartition> _changed = [];
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
@@ -69,6 +75,9 @@ internal sealed class Fetcher
     /// <summary>The size of the fetched data that has not been released, before decompression.</summary>
     public long BufferedBytes => _bufferedBytes;
 
+    /// <summary>Lowers the limit of each partition in a response, so that the data of many parked partitions fits into memory.</summary>
+    public int ShareBytes { get; set; } = int.MaxValue;
+
     /// <summary>How often a partition was examined to choose its broker or to build a request.</summary>
     public long VisitCount => _visitCount + _sources.Values.Sum(source => source.Requested.VisitCount);
 
@@ -89,8 +98,18 @@ internal sealed class Fetcher
     /// <summary>Releases fetched data that was consumed or discarded.</summary>
     public void Release(CompletedFetch fetched)
     {
-        _bufferedBytes -= fetched.Length;
+        _bufferedBytes -= fetched.IsCopy ? 0 : fetched.Length;
         fetched.Release();
+    }
+
+    /// <summary>Removes fetched data from the budget, because it may be kept for a long time.</summary>
+    public void Exclude(CompletedFetch fetched)
+    {
+        if (!fetched.IsCopy)
+        {
+            _bufferedBytes -= fetched.Length;
+            fetched.Copy();
+        }
     }
 
     /// <summary>
@@ -202,8 +221,15 @@ internal sealed class Fetcher
         assigned.VisitTimer?.Cancel();
         assigned.RequestedFrom?.Remove(assigned);
         assigned.RequestedFrom = null;
+        _held.Remove(assigned);
         if (!assigned.IsFetchable || _assigned.GetValueOrDefault(assigned.TopicPartition) != assigned)
         {
+            return;
+        }
+
+        if (assigned.IsHeld)
+        {
+            _held.Add(assigned);
             return;
         }
 
@@ -330,13 +356,14 @@ internal sealed class Fetcher
         var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.MaxBufferedBytes - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
         {
-            MaxWaitMs = _settings.MaxFetchWaitMs,
+            MaxWaitMs = Math.Min(_settings.MaxFetchWaitMs, _held.Count > 0 ? MaxWaitWhileHeldMs : int.MaxValue),
             MinBytes = _settings.MinFetchBytes,
             MaxBytes = maxBytes,
             IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0),
             RackId = _settings.Rack ?? "",
         };
-        source.Requested.Write(source.Session, request, _settings.MaxPartitionFetchBytes);
+        var partitionBytes = Math.Min(_settings.MaxPartitionFetchBytes, Math.Max(MinShareBytes, ShareBytes));
+        source.Requested.Write(source.Session, request, partitionBytes);
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(maxBytes, (long)source.Requested.WantedCount * _settings.MaxPartitionFetchBytes);

@@ -9,10 +9,10 @@ internal enum RunState
     /// <summary>Records are delivered.</summary>
     Active,
 
-    /// <summary>The partition is paused. Delivered records can still be completed.</summary>
+    /// <summary>The partition is paused. Records in progress can still be completed.</summary>
     Paused,
 
-    /// <summary>The partition is being revoked. Records in progress can be completed, but no other record starts.</summary>
+    /// <summary>The partition is being revoked. Only records in progress, and queued records before them, are completed.</summary>
     Revoking,
 
     /// <summary>The run is invalid, and its progress is ignored.</summary>
@@ -32,6 +32,7 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
         _deliveredTo = start;
     private int _processedEpoch = epoch;
     private volatile RunState _state;
+    private volatile bool _isThrottled;
     private int _activeWork;
 
     public TopicPartition TopicPartition => partition;
@@ -50,6 +51,16 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
 
     /// <summary>Whether the run has been invalidated.</summary>
     public bool IsInvalid => _state == RunState.Invalid;
+
+    /// <summary>Whether the handlers have enough queued records of this run, so that the read loop skips it. Set by their scheduler.</summary>
+    public bool IsThrottled
+    {
+        get => _isThrottled;
+        set => _isThrottled = value;
+    }
+
+    /// <summary>The run that continues at this run's first unprocessed record after a rewind, or null. Set on the loop.</summary>
+    public PartitionRun? Successor { get; set; }
 
     /// <summary>Whether the partition was lost, so that another member may be processing the same records. Owned by the loop.</summary>
     public bool IsLost { get; set; }
@@ -82,7 +93,7 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     /// <summary>Whether the application received records that no commit covers. Read it on the loop.</summary>
     public bool HasUncommittedRecords => HasInheritedRecords || DeliveredTo > SettledTo;
 
-    /// <summary>Whether a handler or an open batch holds a record of this run.</summary>
+    /// <summary>Whether an open batch holds a record of this run.</summary>
     public bool HasActiveWork => Interlocked.CompareExchange(ref _activeWork, 0, 0) > 0;
 
     /// <summary>Registers work on a record. Returns false if the run is revoked or invalid. Safe on any thread.</summary>

@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Client.Consuming.Handling;
 using Barnabas.Client.Consuming.Offsets;
 
 namespace Barnabas.Client.Tests.Consuming.Offsets;

@@ -1,7 +1,7 @@
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
-namespace Barnabas.Client.Consuming;
+namespace Barnabas.Client.Consuming.Handling;
 
 /// <summary>
 /// Monitors the handler calls of one worker. It warns about a slow record, and cancels the handler at the time limit or when its partition

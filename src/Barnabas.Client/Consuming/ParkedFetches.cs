@@ -1,0 +1,135 @@
+using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Consuming.Offsets;
+
+namespace Barnabas.Client.Consuming;
+
+/// <summary>
+/// Keeps the fetched data of throttled runs apart from the fetcher's budget, so that the other partitions are still fetched. A run stays
+/// parked until the read loop has taken all of that data. Owned by the client's loop.
+/// </summary>
+/// <param name="fetcher">The fetcher.</param>
+/// <param name="assigned">The assigned partitions.</param>
+/// <param name="budgetBytes">The limit of all parked data. Data beyond it is dropped, and fetched again later.</param>
+internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, int budgetBytes)
+{
+    /// <summary>An estimate of the memory that an entry needs in addition to its batches.</summary>
+    private const int OverheadBytes = 256;
+
+    private readonly Dictionary<PartitionRun, Backlog> _runs = [];
+
+    /// <summary>The size of the parked data.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The size from which a parked partition is not fetched. Each can exceed it by one response.</summary>
+    private int ShareBytes => budgetBytes / 2 / (_runs.Count + 1);
+
+    public bool Has(PartitionRun run) => _runs.Count > 0 && _runs.ContainsKey(run);
+
+    /// <summary>Parks a run, with its fetched data in offset order.</summary>
+    public void Park(PartitionRun run, IEnumerable<CompletedFetch> data)
+    {
+        _runs.Add(run, new Backlog(assigned[run.TopicPartition]));
+        fetcher.ShareBytes = ShareBytes;
+        foreach (var fetched in data)
+        {
+            Add(fetched);
+        }
+    }
+
+    /// <summary>Appends data to a parked run.</summary>
+    public void Add(CompletedFetch fetched)
+    {
+        var backlog = _runs[fetched.Run];
+        if (!backlog.IsTruncated && backlog.Bytes + GetSize(fetched) > budgetBytes - Bytes)
+        {
+            backlog.IsTruncated = true;
+            backlog.Partition.FetchAgain(fetched);
+        }
+
+        if (backlog.IsTruncated)
+        {
+            fetcher.Release(fetched);
+        }
+        else
+        {
+            fetcher.Exclude(fetched);
+            backlog.Data.AddLast(fetched);
+            Count(backlog, GetSize(fetched));
+        }
+
+        UpdateHold(backlog);
+    }
+
+    /// <summary>Takes back the result of <see cref="Take"/>, or null if the read loop has finished it.</summary>
+    public void Return(PartitionRun run, CompletedFetch? remainder)
+    {
+        var backlog = _runs[run];
+        backlog.IsTaken = false;
+        if (remainder is not null)
+        {
+            backlog.Data.AddFirst(remainder);
+            Count(backlog, GetSize(remainder));
+        }
+
+        UpdateHold(backlog);
+    }
+
+    /// <summary>Returns the next data of a parked run. Returns null while the run is throttled, or the read loop has earlier data.</summary>
+    public CompletedFetch? Take(PartitionRun run)
+    {
+        if (run.IsThrottled || _runs.GetValueOrDefault(run) is not { IsTaken: false } backlog)
+        {
+            return null;
+        }
+
+        if (backlog.Data.First?.Value is not { } first)
+        {
+            Remove(run);
+            return null;
+        }
+
+        backlog.IsTaken = true;
+        backlog.Data.RemoveFirst();
+        Count(backlog, -GetSize(first));
+        return first;
+    }
+
+    /// <summary>Ends the parking of a run, and returns its data, which the caller must release.</summary>
+    public IEnumerable<CompletedFetch> Remove(PartitionRun run)
+    {
+        if (!_runs.Remove(run, out var backlog))
+        {
+            return [];
+        }
+
+        Bytes -= backlog.Bytes;
+        backlog.Partition.IsHeld = false;
+        fetcher.ShareBytes = _runs.Count == 0 ? int.MaxValue : ShareBytes;
+        return backlog.Data;
+    }
+
+    private static long GetSize(CompletedFetch fetched) => (long)fetched.Length + OverheadBytes;
+
+    private void Count(Backlog backlog, long bytes)
+    {
+        backlog.Bytes += bytes;
+        Bytes += bytes;
+    }
+
+    private void UpdateHold(Backlog backlog) => backlog.Partition.IsHeld = backlog.IsTruncated || backlog.Bytes >= ShareBytes;
+
+    private sealed class Backlog(AssignedPartition partition)
+    {
+        public AssignedPartition Partition => partition;
+
+        public LinkedList<CompletedFetch> Data { get; } = [];
+
+        public long Bytes { get; set; }
+
+        /// <summary>Whether data after <see cref="Data"/> was dropped.</summary>
+        public bool IsTruncated { get; set; }
+
+        /// <summary>Whether data before <see cref="Data"/> is queued for the read loop, or being read.</summary>
+        public bool IsTaken { get; set; }
+    }
+}
