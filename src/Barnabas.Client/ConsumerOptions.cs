@@ -295,6 +295,13 @@ public sealed class ConsumerOptions : ClientOptions
     /// </summary>
     public HandlerOrder HandlerOrder { get; set; }
 
+    /// <summary>
+    /// Called when the consumer has processed a partition up to its end, with the offset of the next record. It is also called for an
+    /// empty partition, and again whenever the consumer has caught up with new records. The default is null.
+    /// </summary>
+    /// <remarks>Calls run on the thread pool, one at a time, while reading continues. An exception is reported as a warning.</remarks>
+    public Action<TopicPartition, long>? OnPartitionEnd { get; set; }
+
     /// <summary>The maximum number of records in a batch (<c>max.poll.records</c>). Must be positive. The default is unlimited.</summary>
     public int MaxPollRecords { get; set; } = int.MaxValue;
 
@@ -447,6 +454,7 @@ public sealed class ConsumerOptions : ClientOptions
             IsResetDefault = _offsetReset is null,
             MaxPollRecords = MaxPollRecords,
             HandlerOrder = HandlerOrder,
+            OnPartitionEnd = OnPartitionEnd,
             AllowAutoCreateTopics = AllowAutoCreateTopics,
             ExcludeInternalTopics = ExcludeInternalTopics,
         };

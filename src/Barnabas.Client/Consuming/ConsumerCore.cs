@@ -22,6 +22,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private readonly List<PendingRevocation> _revocations = [];
     private readonly RecordCursor _cursor;
     private readonly TopicWatch _topics;
+    private readonly LagMonitor _lag;
+    private readonly PartitionEnds? _ends;
     private readonly LoopTimer _batchDeadline,
         _fetchSoon;
     private volatile ReadMode _mode;
@@ -44,6 +46,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
         Errors = new ReadErrors(Buffer);
         _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
+        _lag = new LagMonitor(core, settings, _assigned);
+        _ends = settings.OnPartitionEnd is { } onEnd ? new PartitionEnds(core, onEnd) : null;
         _batchDeadline = new LoopTimer(core.Loop, FlushBatch);
         _positions = new PositionFinder(core, settings, Commits);
         _fetchSoon = new LoopTimer(core.Loop, _fetcher.SendFetches);
@@ -264,6 +268,12 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             run.SettledTo = Math.Min(before.SettledTo, offset);
         }
 
+        // A fetch session omits a partition that has not changed, so no response would show that this offset is the end.
+        if (offset == assigned.ReadableEnd && assigned.RequestedFrom is not null)
+        {
+            _ends?.Add(run, offset);
+        }
+
         Transactions.AwaitsReread = false;
         _fetcher.SendFetches();
     }
@@ -294,6 +304,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     public void Close(Action closed)
     {
         _isClosed = true;
+        _lag.Close();
         Buffer.End(null);
 
         // A blocked call would use up the disposal timeout, so that the listener could not commit and the member would not leave.
@@ -326,6 +337,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             return;
         }
 
+        _lag.Start();
         foreach (var partition in partitions)
         {
             _fetcher.Add(new AssignedPartition(partition));
@@ -380,6 +392,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     }
 
     void IFetchListener.OnFetched(CompletedFetch fetched) => Buffer.Add(fetched);
+
+    void IFetchListener.OnEndFetched(AssignedPartition assigned) => _ends?.Add(assigned.Run!, assigned.FetchOffset);
 
     void IFetchListener.OnPositionInvalid(AssignedPartition assigned, long divergingOffset)
     {

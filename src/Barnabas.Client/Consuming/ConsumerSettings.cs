@@ -21,6 +21,11 @@ internal sealed record ConsumerSettings
 
     public HandlerOrder HandlerOrder { get; init; }
 
+    public Action<TopicPartition, long>? OnPartitionEnd { get; init; }
+
+    /// <summary>The interval between two measurements of the lag.</summary>
+    public int LagIntervalMs { get; init; } = 5000;
+
     public bool AllowAutoCreateTopics { get; init; }
 
     public bool ExcludeInternalTopics { get; init; } = true;

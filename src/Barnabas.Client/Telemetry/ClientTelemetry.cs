@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 
@@ -65,10 +67,40 @@ internal static class ClientTelemetry
         advice: Seconds
     );
 
+    /// <summary>The last measurements of each consumer.</summary>
+    private static readonly ConcurrentDictionary<object, Measurement<long>[]> Lags = new();
+
+    private static readonly ObservableGauge<long> Lag = Meter.CreateObservableGauge(
+        "barnabas.client.consumer.lag",
+        () => Lags.Values.SelectMany(measurements => measurements),
+        "{message}",
+        "The number of offsets from a consumer's first unprocessed record to the end of the partition."
+    );
+
     public static ActivitySource Spans { get; } =
         new(new ActivitySourceOptions(Name) { Version = Version, TelemetrySchemaUrl = SchemaUrl });
 
     public static bool MeasuresProcessing => ProcessDuration.Enabled;
+
+    public static bool MeasuresLag => Lag.Enabled;
+
+    /// <summary>Replaces the lags that a consumer reports.</summary>
+    public static void SetLags(object consumer, string? group, string clientId, IEnumerable<(TopicPartition Partition, long Lag)> lags) =>
+        Lags[consumer] = [
+            .. lags.Select(each => new Measurement<long>(
+                each.Lag,
+                new TagList
+                {
+                    { System, Kafka },
+                    { Topic, each.Partition.Topic },
+                    { Partition, each.Partition.Partition.ToString(CultureInfo.InvariantCulture) },
+                    { Group, group },
+                    { ClientId, clientId },
+                }
+            )),
+        ];
+
+    public static void RemoveLags(object consumer) => Lags.TryRemove(consumer, out _);
 
     /// <summary>Records a completed or failed batch.</summary>
     public static void RecordSent(string topic, int count, long durationUs, CallFailure? failure)

@@ -21,7 +21,6 @@ internal sealed class HandlingLoop
     private readonly string _name;
     private readonly HandlingOptions _options;
     private readonly ILogger _logger;
-    private readonly Consumer<byte[]?, byte[]?> _consumer;
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Creates the consumer and subscribes, without reading.</summary>
@@ -31,10 +30,12 @@ internal sealed class HandlingLoop
         _logger = logger;
         _name = $"{options.Consumer.GroupId} of {string.Join(", ", topics)}";
         Health = new ConsumerHealth(_name);
-        _consumer = new Consumer<byte[]?, byte[]?>(options.Consumer);
-        _consumer.Subscribe(topics);
-        healthCheck.Add(Health, _consumer.Client);
+        Consumer = new Consumer<byte[]?, byte[]?>(options.Consumer);
+        Consumer.Subscribe(topics);
+        healthCheck.Add(Health, Consumer.Client);
     }
+
+    public Consumer<byte[]?, byte[]?> Consumer { get; }
 
     public ConsumerHealth Health { get; }
 
@@ -51,7 +52,7 @@ internal sealed class HandlingLoop
             Log.CutOff(_logger, _name);
         }
 
-        await _consumer.DisposeAsync().ConfigureAwait(false);
+        await Consumer.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task RunAsync(Processor process, CancellationToken stopping, CancellationToken abort)
@@ -60,14 +61,14 @@ internal sealed class HandlingLoop
         {
             try
             {
-                await process(_consumer, stopping, abort).ConfigureAwait(false);
+                await process(Consumer, stopping, abort).ConfigureAwait(false);
             }
             catch (Exception error)
                 when (abort.IsCancellationRequested || (stopping.IsCancellationRequested && error is OperationCanceledException))
             {
                 // This is expected while the host stops.
             }
-            catch (BarnabasException error) when (error is not RecordException && !_consumer.Core.Errors.IsFatal)
+            catch (BarnabasException error) when (error is not RecordException && !Consumer.Core.Errors.IsFatal)
             {
                 // Retry, because an operator can grant a missing ACL at run time. A commit error recurs only with the next commit, so the
                 // health check keeps the error for at least one commit interval.

@@ -20,6 +20,9 @@ internal sealed class HostedConsumer(
 
     private readonly List<HandlingLoop> _loops = [];
 
+    /// <summary>The loops, which exist once the consumer has started.</summary>
+    public IReadOnlyList<HandlingLoop> Loops => _loops;
+
     /// <summary>Splits a comma-separated list of topics.</summary>
     /// <exception cref="ArgumentException">The list is empty.</exception>
     public static string[] SplitTopics(string topics, string? groupId) =>

@@ -51,6 +51,14 @@ internal sealed class Listener : IDisposable
 
     public ConcurrentQueue<(string Name, double Value, string? Error)> Measured { get; } = new();
 
+    /// <summary>Returns the current values of the lag metric.</summary>
+    public double[] ObserveLags()
+    {
+        Measured.Clear();
+        _meters.RecordObservableInstruments();
+        return [.. Measured.Where(each => each.Name == "barnabas.client.consumer.lag").Select(each => each.Value)];
+    }
+
     public void Dispose()
     {
         _spans.Dispose();

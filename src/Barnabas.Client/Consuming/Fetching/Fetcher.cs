@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
+using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;
 using Barnabas.Protocol.Fetching;
 
@@ -11,6 +12,9 @@ internal interface IFetchListener
 {
     /// <summary>Receives fetched records.</summary>
     void OnFetched(CompletedFetch fetched);
+
+    /// <summary>Reports that a partition was fetched up to its readable end.</summary>
+    void OnEndFetched(AssignedPartition assigned) { }
 
     /// <summary>Reports that the fetch position is no longer in the log.</summary>
     /// <param name="assigned">The partition, whose run continues unless the callee changes the position.</param>
@@ -467,11 +471,19 @@ internal sealed class Fetcher
             assigned.PreferredReplicaExpiresUs = _core.Loop.DueIn(_core.Settings.MaxMetadataAgeMs);
         }
 
-        if (result.Length == 0)
+        if (result.Length > 0)
         {
-            return;
+            AddRecords(assigned, run, result, call);
         }
 
+        if (assigned.Run == run && assigned.ReadableEnd >= 0 && assigned.FetchOffset >= assigned.ReadableEnd)
+        {
+            _listener.OnEndFetched(assigned);
+        }
+    }
+
+    private void AddRecords(AssignedPartition assigned, PartitionRun run, in FetchedPartitionResult result, FetchCall call)
+    {
         assigned.Order = _nextOrder++;
         call.Frame!.Retain();
         _bufferedBytes += result.Length;

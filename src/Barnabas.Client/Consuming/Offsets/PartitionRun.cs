@@ -78,6 +78,9 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
         set => Volatile.Write(ref _deliveredTo, value);
     }
 
+    /// <summary>The latest end of the partition up to which this run was fetched, or -1. Owned by <see cref="PartitionEnds"/>.</summary>
+    public long FetchedEnd { get; set; } = -1;
+
     /// <summary>The offset after the last unreadable record, or -1. Written by the read loop before it throws.</summary>
     public long UnreadableTo { get; set; } = -1;
 

@@ -4,7 +4,7 @@ using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
 
-namespace Barnabas.Client.Tests.Consuming;
+namespace Barnabas.Client.Tests.Consuming.Handling;
 
 /// <summary>Tests concurrent record handlers.</summary>
 [Collection(BrokersCollection.Name)]

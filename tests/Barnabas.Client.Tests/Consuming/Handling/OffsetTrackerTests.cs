@@ -2,7 +2,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Client.Consuming.Handling;
 using Barnabas.Client.Consuming.Offsets;
 
-namespace Barnabas.Client.Tests.Consuming.Offsets;
+namespace Barnabas.Client.Tests.Consuming.Handling;
 
 public sealed class OffsetTrackerTests
 {

@@ -1,0 +1,51 @@
+using System.Collections.Concurrent;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Extensions.Hosting;
+using Barnabas.Extensions.Hosting.Consuming;
+using Barnabas.Shared;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Barnabas.Client.Tests.Hosting;
+
+/// <summary>Tests what hosted consumers finish when their host stops. The simulator's model covers the combinations.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class ShutdownTests(BrokersFixture brokers)
+{
+    private readonly int _port = brokers.Port(BrokerKind.Barnabas);
+    private readonly string _topic = brokers.NewTopic(BrokerKind.Barnabas);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Records_of_a_busy_key_before_a_handled_record_are_finished_if_time_remains(bool hasTime)
+    {
+        await KeyedRecords.WriteAsync(_port, _topic, 0, ["hot", "hot", "hot", "other", "hot"]);
+        var (handled, warnings) = (new ConcurrentQueue<long>(), new ConcurrentQueue<string>());
+        var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var host = await Hosts.StartAsync(_port, (_, barnabas) =>
+            barnabas.AddConsumer<string, string>(_topic, _topic, HandleAsync, Configure)
+        );
+        Polling.Until(() => handled.Contains(3));
+        var consumer = host.Services.GetServices<IHostedService>().OfType<HostedConsumer>().Single().Loops[0].Consumer;
+        Polling.Until(() => consumer.IsReaderWaiting);
+        var stopping = Hosts.StopAsync(host);
+
+        // The read loop ends after the drain has begun.
+        Polling.Until(() => !consumer.IsReaderWaiting);
+        released.SetResult();
+        await stopping;
+        Assert.Equal(hasTime ? [3, 0, 1, 2] : [3, 0], handled);
+        Assert.Equal(hasTime ? 4 : 1, await Hosts.GetCommittedOffsetAsync(_port, _topic, _topic));
+        Assert.Equal(!hasTime, warnings.Any(warning => warning.StartsWith($"{_topic}-0: 1 handled records will be delivered again")));
+
+        async ValueTask HandleAsync(ConsumeRecord<string, string> record, CancellationToken cancellationToken)
+        {
+            await (record.Key == "hot" ? released.Task : Task.CompletedTask);
+            handled.Enqueue(record.Offset);
+        }
+
+        void Configure(HandlingOptions options) =>
+            (options.DrainTimeout, options.Consumer.OnWarning) = (hasTime ? Polling.Limit : TimeSpan.Zero, warnings.Enqueue);
+    }
+}
