@@ -204,4 +204,22 @@ internal enum Invariant
 
     /// <summary>No two schemas get one ID, and a broker that has caught up knows every acknowledged schema.</summary>
     SchemaIdKept,
+
+    /// <summary>A handler receives no record before the earlier records of its key, or of its partition, have been handled.</summary>
+    HandlerOrder,
+
+    /// <summary>A slow or failing partition does not keep the handlers from the records of another partition.</summary>
+    PartitionsIndependent,
+
+    /// <summary>A consumer stays within its limits of buffered bytes and of concurrent handlers.</summary>
+    ConsumerMemoryBounded,
+
+    /// <summary>No committed offset is beyond a record that no handler has finished.</summary>
+    CommitsOnlyHandled,
+
+    /// <summary>After a host has begun to stop, its consumers start only records that precede one which has already started.</summary>
+    StopsTogether,
+
+    /// <summary>A shutdown or a rebalance that has enough time, and no failing record, cancels no handler and repeats no record.</summary>
+    NoRepetition,
 }
