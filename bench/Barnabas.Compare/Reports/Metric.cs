@@ -42,6 +42,7 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric AddedMemory = new("added_mib", "Peak memory added by 100 consumers", " MiB");
     public static readonly Metric TieredIsr = new("tiered_isr_s", "Time to the ISR with tiering", " s");
     public static readonly Metric PlainIsr = new("plain_isr_s", "Time to the ISR without tiering", " s");
+    public static readonly Metric IdealShare = new("ideal_percent", "Share of the ideal rate", "%", IsHigherBetter: true);
     public static readonly Metric Speedup = new("speedup_factor", "Speedup", "×", IsHigherBetter: true);
     public static readonly Metric Duration = new("duration_s", "Time to complete", " s");
     public static readonly Metric Join = new("join_s", "Convergence after all join", " s");

@@ -143,6 +143,7 @@ internal static class FeatureCatalog
             LowBackoff(100),
             LowBackoff(1000)
         ),
+        Create("handlers", HandlerWorkload.All),
         Create(
             "console",
             Once("console-lists", "Pages with 5,000 topics and 10,000 groups", ConsoleScenarios.MeasureLists),
