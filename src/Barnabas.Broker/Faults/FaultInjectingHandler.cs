@@ -46,7 +46,7 @@ internal sealed class FaultInjectingHandler(IRequestHandler inner, RequestFaults
         }
         catch (MalformedException malformed)
         {
-            request.CompleteAndClose(malformed.Message);
+            request.CompleteAndReject(malformed.Message);
         }
     }
 

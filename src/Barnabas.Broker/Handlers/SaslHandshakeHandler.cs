@@ -14,7 +14,7 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
         {
             if (request.Connection.Authenticator is { IsInProgress: true })
             {
-                request.Connection.CloseAfterResponses("the client sent a second SaslHandshake during authentication");
+                request.Connection.RejectAfterResponses("the client sent a second SaslHandshake during authentication");
             }
 
             request.Complete(new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });

@@ -147,6 +147,29 @@ public sealed class Connection : ITransportEvents
         }
     }
 
+    /// <summary>
+    /// Closes the connection because of what its client sent, with a warning, since the client receives no error. Any thread may call it.
+    /// </summary>
+    internal void Reject(string reason)
+    {
+        if (!Loop.IsOwned)
+        {
+            Loop.Post(new ActionTask(() => Reject(reason)));
+        }
+        else if (!IsClosed)
+        {
+            _network.ReportRejection(this, reason);
+            Close(reason);
+        }
+    }
+
+    /// <summary>Like <see cref="CloseAfterResponses"/>, with the warning of <see cref="Reject"/>.</summary>
+    internal void RejectAfterResponses(string reason)
+    {
+        _network.ReportRejection(this, reason);
+        CloseAfterResponses(reason);
+    }
+
     /// <summary>Starts no more requests, and closes the connection once the responses to the requests in flight have been sent.</summary>
     internal void CloseAfterResponses(string reason)
     {
@@ -352,14 +375,14 @@ public sealed class Connection : ITransportEvents
         {
             StartAndSend();
         }
+        catch (MalformedException malformed) when (_frames.LooksLikeTls)
+        {
+            _network.ReportProtocolMismatch(this, "the client uses TLS");
+            Close(malformed.Message);
+        }
         catch (MalformedException malformed)
         {
-            if (_frames.LooksLikeTls)
-            {
-                _network.ReportProtocolMismatch(this, "the client uses TLS");
-            }
-
-            Close(malformed.Message);
+            Reject(malformed.Message);
         }
         finally
         {
@@ -457,25 +480,29 @@ public sealed class Connection : ITransportEvents
         var header = Authenticator is { UsesRawMessages: true }
             ? RequestHeaderView.RawSaslToken
             : RequestDecoder.ReadHeader(frame.Lease.Span.Slice(frame.Offset, frame.Length));
+        if (Activity.ClientId is null && header.Api is not null)
+        {
+            Activity.SetClientId(header.GetClientId(frame.Lease.Span.Slice(frame.Offset, frame.Length)));
+        }
+
         if (Authenticator?.CheckApiAllowed((ApiKey)header.Key) is { } problem)
         {
             if (Authenticator.IsNotStarted)
             {
                 _network.ReportProtocolMismatch(this, problem);
+                CloseAfterResponses(problem);
+            }
+            else
+            {
+                RejectAfterResponses(problem);
             }
 
-            CloseAfterResponses(problem);
             return null;
         }
 
         var handler = Listener.Handlers.Find(header, out var isVersionServed);
         var request = _network.Rent();
         request.Begin(this, header, frame, Loop.NowUs);
-        if (Activity.ClientId is null)
-        {
-            Activity.SetClientId(request.ClientId);
-        }
-
         if (!isVersionServed)
         {
             request.FallBackToVersion0();
@@ -519,12 +546,16 @@ public sealed class Connection : ITransportEvents
         }
         catch (Exception exception) when (ContainedFailures.CanContain(exception))
         {
-            if (exception is not MalformedException)
+            if (exception is MalformedException)
+            {
+                Reject($"a request with version {request.ApiVersion} of {request.ApiKey} is malformed: {exception.Message}");
+            }
+            else
             {
                 ReportFailure(request, exception);
+                Close(exception.Message);
             }
 
-            Close(exception.Message);
             request.Discard();
         }
     }

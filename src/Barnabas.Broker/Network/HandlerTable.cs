@@ -52,13 +52,20 @@ public sealed class HandlerTable(ApiListeners listener)
         var served = header.Api is null ? null : _byKey[ApiTable.GetIndex((ApiKey)header.Key)];
         if (served is null)
         {
-            throw new MalformedException($"API key {header.Key} is not supported on this listener");
+            throw new MalformedException(
+                $"API key {header.Key} is not supported on this listener "
+                    + $"(version {header.Version} of {header.Api?.Name ?? "an unknown API"})"
+            );
         }
 
         isVersionServed = header.Version >= served.Lowest && header.Version <= served.Highest;
         return isVersionServed || served.Handler.Key == ApiKey.ApiVersions
             ? served.Handler
-            : throw new MalformedException($"version {header.Version} of {header.Api!.Name} is not supported");
+            : throw new MalformedException(
+                $"version {header.Version} of {header.Api!.Name} is not supported, only versions {served.Lowest} to {served.Highest}; "
+                    + (header.Version < served.Lowest ? "upgrade the client, or raise" : "lower")
+                    + " the Kafka version in the client's settings"
+            );
     }
 
     /// <summary>Wraps every handler in the table.</summary>

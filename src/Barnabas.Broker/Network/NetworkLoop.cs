@@ -197,6 +197,9 @@ internal sealed class NetworkLoop
     /// <inheritdoc cref="NetworkServer.OnProtocolMismatch"/>
     public void ReportProtocolMismatch(Connection connection, string mismatch) => _server.OnProtocolMismatch(connection, mismatch);
 
+    /// <inheritdoc cref="RejectedConnectionLog.Add(Connection, string)"/>
+    public void ReportRejection(Connection connection, string reason) => _server.Rejections.Add(connection, reason);
+
     /// <summary>Logs an unexpected exception, which indicates a bug.</summary>
     public void ReportError(string message, Exception exception) => _server.OnError(message, exception);
 
@@ -321,7 +324,7 @@ internal sealed class NetworkLoop
         {
             if (connection.MayStallOthers && Loop.NowUs - connection.LastPartialUs >= NetworkLimits.MaxRequestPauseUs)
             {
-                connection.Close("it stopped sending in the middle of a request whose share of queued.max.request.bytes is needed");
+                connection.Reject("it stopped sending in the middle of a request whose share of queued.max.request.bytes is needed");
             }
             else
             {

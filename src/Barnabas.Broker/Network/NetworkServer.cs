@@ -53,6 +53,7 @@ public sealed class NetworkServer
         _loops = loops;
         _log = log ?? new NetworkLog();
         _handshakeFailures = new HandshakeFailureLog(_log);
+        Rejections = new RejectedConnectionLog(_log);
         _counts = new ConnectionCounts(this);
         _rateLimiter = new ConnectionRateLimiter(this, loops[0]);
         _limits = limits;
@@ -62,6 +63,8 @@ public sealed class NetworkServer
         Admission.Released = () => Array.ForEach(_networkLoops, loop => loop.WakeStalled());
         Counters = _networkLoops.Select(networkLoop => networkLoop.Counters).ToArray();
     }
+
+    internal RejectedConnectionLog Rejections { get; }
 
     /// <summary>The current limits.</summary>
     public NetworkLimits Limits => Volatile.Read(ref _limits);
@@ -190,6 +193,7 @@ public sealed class NetworkServer
             _log.Debug?.Invoke(
                 $"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)"
             );
+            Rejections.Add(listener, remote.Address, "the address has reached max.connections.per.ip", _loops[0].NowUs);
             return false;
         }
 

@@ -226,7 +226,7 @@ public sealed class Request : LoopTask
         catch (UnsupportedVersionException exception)
         {
             RestartReply();
-            CompleteAndClose(exception.Message);
+            CompleteAndReject($"version {ApiVersion} of {ApiKey} cannot represent the response: {exception.Message}");
             return;
         }
         catch (Exception exception) when (ContainedFailures.CanContain(exception))
@@ -279,6 +279,13 @@ public sealed class Request : LoopTask
     public void CompleteAndClose(string reason)
     {
         _connection.CloseSoon(reason);
+        CompleteWithoutReply();
+    }
+
+    /// <summary>Like <see cref="CompleteAndClose"/>, with the warning of <see cref="Connection.Reject"/>.</summary>
+    internal void CompleteAndReject(string reason)
+    {
+        _connection.Reject(reason);
         CompleteWithoutReply();
     }
 

@@ -202,7 +202,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             else
             {
                 // As in Kafka, closing the connection is the only way to report an error for acks=0.
-                request.CompleteAndClose(reason);
+                request.CompleteAndReject(reason);
             }
 
             return;

@@ -110,7 +110,19 @@ internal sealed class SaslAuthenticator : TimerEntry
     public void OnClosed() => _connection.Loop.Timers.Cancel(this);
 
     /// <inheritdoc/>
-    public override void Fire() => _connection.Close($"the client did not authenticate within {_options.TimeoutMs / 1000} s");
+    public override void Fire()
+    {
+        var reason = $"the client did not authenticate within {_options.TimeoutMs / 1000} s";
+        if (_connection.Activity.ClientId is null)
+        {
+            // A peer without a request is usually a load balancer that checks the port.
+            _connection.Close(reason);
+        }
+        else
+        {
+            _connection.Reject(reason);
+        }
+    }
 
     private void OnMessage(Request request, byte[] message, ISaslServer server, bool isRetry)
     {
