@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Diagnostics.Contracts;
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Serialization;
 using Barnabas.Extensions.Hosting.Consuming;
@@ -15,25 +17,37 @@ namespace Barnabas.Extensions.Hosting;
 /// </summary>
 public sealed class BarnabasBuilder
 {
-    /// <summary>Keeps this package's deserializers apart from those that an application registers for its own use.</summary>
-    private static readonly object DeserializerKey = new();
-
     private readonly IServiceCollection _services;
     private readonly HostedClientSettings _settings;
+    private readonly ClusterSerdes _serdes;
 
-    internal BarnabasBuilder(IServiceCollection services, HostedClientSettings settings)
+    /// <summary>The builder that <c>AddBarnabas</c> returned, which has no serde for single clients.</summary>
+    private readonly BarnabasBuilder _root;
+    private readonly SerdeSource? _keys,
+        _values;
+
+    internal BarnabasBuilder(IServiceCollection services, ClusterConfiguration configuration)
     {
         _services = services;
-        _settings = settings;
+        _settings = configuration.Settings;
+        _serdes = new(services, configuration, ClientCatalog.GetOrAdd(services));
+        _root = this;
+    }
+
+    private BarnabasBuilder(BarnabasBuilder root, SerdeSource? keys, SerdeSource? values)
+    {
+        (_services, _settings, _serdes) = (root._services, root._settings, root._serdes);
+        (_root, _keys, _values) = (root, keys, values);
     }
 
     /// <summary>
-    /// Registers the serde that all producers and consumers use for a type, such as <c>Serdes.Json(MyContext.Default.Order)</c>. Strings,
-    /// numbers, GUIDs and bytes need no registration.
+    /// Registers the serde that this builder's producers and consumers use for a type, such as
+    /// <c>Serdes.Json(MyContext.Default.Order)</c>. Other builders use it if they have none for the type. Strings, numbers, GUIDs and bytes
+    /// need no registration.
     /// </summary>
     public BarnabasBuilder AddSerde<T>(ISerde<T> serde)
     {
-        _services.AddSingleton(serde);
+        _serdes.AddSerde(serde);
         return this;
     }
 
@@ -44,63 +58,100 @@ public sealed class BarnabasBuilder
     /// <param name="configure">Changes the configured options, for example to set the URL.</param>
     public BarnabasBuilder AddSchemaRegistry(Action<SchemaRegistryOptions>? configure = null)
     {
-        _services.AddKeyedSingleton(_settings, (services, _) =>
-        {
-            var options = _settings.CreateSchemaRegistryOptions();
-            if (services.GetService<ILogger<SchemaRegistryClient>>() is { } logger)
-            {
-                options.OnWarning = warning => Log.Notice(logger, warning);
-            }
+        _serdes.Registry.Add(configure, serviceKey: null);
+        return this;
+    }
 
-            configure?.Invoke(options);
-            return new SchemaRegistryClient(options);
-        });
-        _services.TryAddSingleton(GetRegistry);
+    /// <summary>Like <see cref="AddSchemaRegistry"/>, for an application that injects the registries of several clusters.</summary>
+    /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>.</param>
+    /// <param name="configure">Changes the configured options, for example to set the URL.</param>
+    public BarnabasBuilder AddKeyedSchemaRegistry(object serviceKey, Action<SchemaRegistryOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(serviceKey);
+        _serdes.Registry.Add(configure, serviceKey);
         return this;
     }
 
     /// <summary>
-    /// Registers the serde that all producers and consumers use for a type, and creates it before the hosted services start. The host fails
-    /// to start if the registry is unavailable or rejects the schema. Requires <see cref="AddSchemaRegistry"/>.
+    /// Registers the serde that this builder's producers and consumers use for a type, and creates it before the hosted services start. The
+    /// host fails to start if the registry is unavailable or rejects the schema, or if several clients would share a type that is
+    /// registered with different schemas. Requires <see cref="AddSchemaRegistry"/>.
     /// </summary>
     /// <param name="create">Creates the serde with a method of the format's package, such as <c>CreateAvroSerdeAsync</c>.</param>
     public BarnabasBuilder AddSchemaSerde<T>(Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create)
     {
-        ArgumentNullException.ThrowIfNull(create);
-        _services.AddKeyedSingleton(create, (services, _) => new StartupSerde<T>(GetRegistry(services), create));
-        _services.AddSingleton<ISerde<T?>>(services => services.GetRequiredKeyedService<StartupSerde<T>>(create));
-        _services.AddSingleton<IHostedService>(services => services.GetRequiredKeyedService<StartupSerde<T>>(create));
+        _serdes.AddSchemaSerde(create);
         return this;
     }
 
     /// <summary>
-    /// Registers the deserializer that all consumers use for a type, in place of its serde. The host starts without contacting the
-    /// registry. Requires <see cref="AddSchemaRegistry"/>.
+    /// Registers the deserializer that this builder's consumers use for a type, in place of its serde. The host starts without contacting
+    /// the registry. Requires <see cref="AddSchemaRegistry"/>.
     /// </summary>
     /// <param name="create">Creates the deserializer with a method of the format's package, such as <c>CreateAvroDeserializer</c>.</param>
     public BarnabasBuilder AddSchemaDeserializer<T>(Func<SchemaRegistryClient, IDeserializer<T>> create)
     {
-        ArgumentNullException.ThrowIfNull(create);
-        _services.AddKeyedSingleton(DeserializerKey, (services, _) => create(GetRegistry(services)));
+        _serdes.AddSchemaDeserializer(create);
         return this;
     }
+
+    /// <summary>
+    /// Returns a builder whose clients use this serde for their values, instead of a registered one. Adding a client to that builder
+    /// returns the original builder, so in a chain of calls, the serde applies to the next client only. A client of another type fails with
+    /// an <see cref="InvalidOperationException"/> when it is created.
+    /// </summary>
+    [Pure]
+    public BarnabasBuilder WithValueSerde<T>(ISerde<T> serde) => With(_keys, ToSource(serde));
+
+    /// <summary>Like <see cref="WithValueSerde"/>, with a serde that is created as in <see cref="AddSchemaSerde"/>.</summary>
+    [Pure]
+    public BarnabasBuilder WithValueSchemaSerde<T>(Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create) =>
+        With(_keys, _serdes.CreateSource(create));
+
+    /// <summary>Like <see cref="WithValueSerde"/>, for a consumer.</summary>
+    [Pure]
+    public BarnabasBuilder WithValueDeserializer<T>(IDeserializer<T> deserializer) => With(_keys, ToSource(deserializer));
+
+    /// <summary>Like <see cref="WithValueSerde"/>, with a deserializer that is created as in <see cref="AddSchemaDeserializer"/>.</summary>
+    [Pure]
+    public BarnabasBuilder WithValueSchemaDeserializer<T>(Func<SchemaRegistryClient, IDeserializer<T>> create) =>
+        With(_keys, _serdes.CreateSource(create));
+
+    /// <summary>Like <see cref="WithValueSerde"/>, for the keys.</summary>
+    [Pure]
+    public BarnabasBuilder WithKeySerde<T>(ISerde<T> serde) => With(ToSource(serde), _values);
+
+    /// <summary>Like <see cref="WithKeySerde"/>, with a serde that is created as in <see cref="AddSchemaSerde"/>.</summary>
+    [Pure]
+    public BarnabasBuilder WithKeySchemaSerde<T>(Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create) =>
+        With(_serdes.CreateSource(create), _values);
+
+    /// <summary>Like <see cref="WithKeySerde"/>, for a consumer.</summary>
+    [Pure]
+    public BarnabasBuilder WithKeyDeserializer<T>(IDeserializer<T> deserializer) => With(ToSource(deserializer), _values);
+
+    /// <summary>Like <see cref="WithKeySerde"/>, with a deserializer that is created as in <see cref="AddSchemaDeserializer"/>.</summary>
+    [Pure]
+    public BarnabasBuilder WithKeySchemaDeserializer<T>(Func<SchemaRegistryClient, IDeserializer<T>> create) =>
+        With(_serdes.CreateSource(create), _values);
 
     /// <summary>Registers a singleton <see cref="Producer{TKey,TValue}"/>, also as <see cref="IProducer{TKey,TValue}"/>.</summary>
     /// <param name="configure">Changes the configured options.</param>
     /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes producers of the same types, or null.</param>
     public BarnabasBuilder AddProducer<TKey, TValue>(Action<ProducerOptions>? configure = null, object? serviceKey = null)
     {
-        _services.AddKeyedSingleton(serviceKey, (services, _) =>
-        {
-            var options = _settings.CreateProducerOptions(CreateLogger(services, "Barnabas.Producer"));
-            configure?.Invoke(options);
-            return new Producer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
-        });
-        _services.AddKeyedSingleton<IProducer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
-        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
-        return this;
-
-        Producer<TKey, TValue> Resolve(IServiceProvider services) => services.GetRequiredKeyedService<Producer<TKey, TValue>>(serviceKey);
+        var (keys, values) = CreateLookups<TKey, TValue>(isWritten: true);
+        return AddClient<IProducer<TKey, TValue>, Producer<TKey, TValue>>(
+            serviceKey,
+            "Barnabas.Producer",
+            (services, logger) =>
+            {
+                var options = _settings.CreateProducerOptions(logger);
+                configure?.Invoke(options);
+                return new(options, keys.FindSerializer(services, logger), values.FindSerializer(services, logger));
+            },
+            client => client.Client
+        );
     }
 
     /// <summary>
@@ -111,19 +162,19 @@ public sealed class BarnabasBuilder
     /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes consumers of the same types, or null.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue>(Action<ConsumerOptions>? configure = null, object? serviceKey = null)
     {
-        _services.AddKeyedSingleton(serviceKey, (services, _) =>
-        {
-            var logger = CreateLogger(services, "Barnabas.Consumer");
-            var options = _settings.CreateConsumerOptions(logger);
-            configure?.Invoke(options);
-            LoggingListener.AddTo(options, logger);
-            return new Consumer<TKey, TValue>(options, FindDeserializer<TKey>(services), FindDeserializer<TValue>(services));
-        });
-        _services.AddKeyedSingleton<IConsumer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
-        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
-        return this;
-
-        Consumer<TKey, TValue> Resolve(IServiceProvider services) => services.GetRequiredKeyedService<Consumer<TKey, TValue>>(serviceKey);
+        var (keys, values) = CreateLookups<TKey, TValue>();
+        return AddClient<IConsumer<TKey, TValue>, Consumer<TKey, TValue>>(
+            serviceKey,
+            "Barnabas.Consumer",
+            (services, logger) =>
+            {
+                var options = _settings.CreateConsumerOptions(logger);
+                configure?.Invoke(options);
+                LoggingListener.AddTo(options, logger);
+                return new(options, keys.FindDeserializer(services, logger), values.FindDeserializer(services, logger));
+            },
+            client => client.Client
+        );
     }
 
     /// <summary>
@@ -205,7 +256,7 @@ public sealed class BarnabasBuilder
         where TChecker : class, ITransactionChecker<TKey, TValue>
     {
         _services.TryAddScoped<TChecker>();
-        return AddHostedConsumer(groupId, checkTopic, Configure, CreateHandlers);
+        return AddHostedConsumer<TKey, TValue>(groupId, checkTopic, Configure, CreateHandlers, sendsOutcomes: true);
 
         void Configure(HandlingOptions options)
         {
@@ -218,13 +269,14 @@ public sealed class BarnabasBuilder
             }
         }
 
-        static Handlers CreateHandlers(IServiceProvider services, FailedRecordForwarder forwarder)
+        static Handlers CreateHandlers(
+            IServiceProvider services,
+            RecordDeserializer<TKey, TValue> deserializer,
+            FailedRecordForwarder forwarder
+        )
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
-            return new(
-                CreateDeserializer<TKey, TValue>(services)
-                    .Bind(deserializer => new CheckHandler<TKey, TValue>(CheckAsync, deserializer, forwarder, logger).HandleAsync)
-            );
+            return new(deserializer.Bind(prepared => new CheckHandler<TKey, TValue>(CheckAsync, prepared, forwarder, logger).HandleAsync));
 
             async Task<LocalTransactionOutcome> CheckAsync(TransactionCheck<TKey, TValue> check, CancellationToken cancellationToken)
             {
@@ -245,18 +297,18 @@ public sealed class BarnabasBuilder
     /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes consumers of the same types, or null.</param>
     public BarnabasBuilder AddShareConsumer<TKey, TValue>(Action<ShareConsumerOptions>? configure = null, object? serviceKey = null)
     {
-        _services.AddKeyedSingleton(serviceKey, (services, _) =>
-        {
-            var options = _settings.CreateShareConsumerOptions(CreateLogger(services, "Barnabas.Consumer"));
-            configure?.Invoke(options);
-            return new ShareConsumer<TKey, TValue>(options, FindDeserializer<TKey>(services), FindDeserializer<TValue>(services));
-        });
-        _services.AddKeyedSingleton<IShareConsumer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
-        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
-        return this;
-
-        ShareConsumer<TKey, TValue> Resolve(IServiceProvider services) =>
-            services.GetRequiredKeyedService<ShareConsumer<TKey, TValue>>(serviceKey);
+        var (keys, values) = CreateLookups<TKey, TValue>();
+        return AddClient<IShareConsumer<TKey, TValue>, ShareConsumer<TKey, TValue>>(
+            serviceKey,
+            "Barnabas.Consumer",
+            (services, logger) =>
+            {
+                var options = _settings.CreateShareConsumerOptions(logger);
+                configure?.Invoke(options);
+                return new(options, keys.FindDeserializer(services, logger), values.FindDeserializer(services, logger));
+            },
+            client => client.Client
+        );
     }
 
     /// <summary>
@@ -302,28 +354,47 @@ public sealed class BarnabasBuilder
     private static ILogger CreateLogger(IServiceProvider services, string name) =>
         services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
-    private static RecordDeserializer<TKey, TValue> CreateDeserializer<TKey, TValue>(IServiceProvider services) =>
-        new(FindDeserializer<TKey>(services) ?? Serdes.For<TKey>(), FindDeserializer<TValue>(services) ?? Serdes.For<TValue>());
+    private static SerdeSource ToSource(object serde)
+    {
+        ArgumentNullException.ThrowIfNull(serde);
+        return _ => serde;
+    }
 
-    // A hosted consumer must also work in a container without keyed services.
-    private static IDeserializer<T>? FindDeserializer<T>(IServiceProvider services) =>
-        (services as IKeyedServiceProvider)?.GetKeyedService<IDeserializer<T>>(DeserializerKey) ?? services.GetService<ISerde<T>>();
+    private BarnabasBuilder With(SerdeSource? keys, SerdeSource? values) => new(_root, keys, values);
 
-    private SchemaRegistryClient GetRegistry(IServiceProvider services) =>
-        services.GetKeyedService<SchemaRegistryClient>(_settings)
-        ?? throw new InvalidOperationException(
-            $"A schema serializer needs a registry. Call {nameof(AddSchemaRegistry)} on the same builder."
-        );
+    private (SerdeLookup<TKey> Keys, SerdeLookup<TValue> Values) CreateLookups<TKey, TValue>(bool isWritten = false) =>
+        (new(_serdes, _keys, isWritten), new(_serdes, _values, isWritten));
+
+    /// <summary>Registers a client that the application injects, by its class and by its interface.</summary>
+    private BarnabasBuilder AddClient<TService, TClient>(
+        object? serviceKey,
+        string category,
+        Func<IServiceProvider, ILogger, TClient> create,
+        Func<TClient, ClientCore> getCore
+    )
+        where TService : class
+        where TClient : class, TService
+    {
+        _serdes.Catalog.AddService(typeof(TClient), serviceKey);
+        _services.AddKeyedSingleton(serviceKey, (services, _) =>
+        {
+            var logger = CreateLogger(services, category);
+            _serdes.Catalog.WarnIfReplaced(typeof(TClient), serviceKey, logger);
+            return create(services, logger);
+        });
+        _services.AddKeyedSingleton<TService>(serviceKey, (services, _) => services.GetRequiredKeyedService<TClient>(serviceKey));
+        _services.AddSingleton(new RegisteredClient(services => getCore(services.GetRequiredKeyedService<TClient>(serviceKey))));
+        return _root;
+    }
 
     private BarnabasBuilder AddRecordHandler<TKey, TValue>(
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
-    ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
+    ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
-            var deserializer = CreateDeserializer<TKey, TValue>(services);
             return new Handlers(
                 deserializer.Bind(prepared => (record, cancellationToken) => handle(prepared.Deserialize(record), cancellationToken))
             );
@@ -334,10 +405,9 @@ public sealed class BarnabasBuilder
         string topic,
         Action<HandlingOptions>? configure,
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
-    ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
+    ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
-            var deserializer = CreateDeserializer<TKey, TValue>(services);
             return new Handlers(
                 deserializer.Bind(prepared => (record, cancellationToken) => handle([prepared.Deserialize(record)], cancellationToken)),
                 deserializer.BindBatch(handle)
@@ -351,6 +421,7 @@ public sealed class BarnabasBuilder
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
     )
     {
+        var (keys, values) = CreateLookups<TKey, TValue>();
         _services.AddSingleton<IHostedService>(services =>
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
@@ -361,40 +432,42 @@ public sealed class BarnabasBuilder
                 topic,
                 options,
                 createHandler(services),
-                FindDeserializer<TKey>(services),
-                FindDeserializer<TValue>(services),
+                keys.FindDeserializer(services, logger),
+                values.FindDeserializer(services, logger),
                 services.GetRequiredService<BarnabasHealthCheck>(),
                 logger
             );
         });
-        return this;
+        return _root;
     }
 
-    private BarnabasBuilder AddHostedConsumer(
+    private BarnabasBuilder AddHostedConsumer<TKey, TValue>(
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers
+        Func<IServiceProvider, RecordDeserializer<TKey, TValue>, FailedRecordForwarder, Handlers> createHandlers,
+        bool sendsOutcomes = false
     )
     {
+        var (keys, values) = CreateLookups<TKey, TValue>();
+
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
-            var options = new HandlingOptions(_settings.CreateConsumerOptions(logger));
-            options.Consumer.GroupId = groupId;
+            var consumer = _settings.CreateConsumerOptions(logger);
+            var options = new HandlingOptions(consumer, ForwardingSettings.CreateOptions(_serdes.Configuration, consumer, logger));
+            consumer.GroupId = groupId;
             configure?.Invoke(options);
-            var forwarding = _settings.CreateProducerOptions(logger);
-
-            // A configured transactional ID belongs to the application's producer, which a second producer would fence.
-            forwarding.TransactionalId = null;
-
-            // The consumer commits a record once it is forwarded, so the forwarded copy must not be lost.
-            forwarding.Acks = Acks.All;
-            var forwarder = new FailedRecordForwarder(new ForwardingProducers(forwarding, options.Consumer), groupId);
+            var deserializer = new RecordDeserializer<TKey, TValue>(
+                keys.FindDeserializer(services, logger) ?? Serdes.For<TKey>(),
+                values.FindDeserializer(services, logger) ?? Serdes.For<TValue>()
+            );
+            var forwarder = new FailedRecordForwarder(_serdes.Configuration, options, groupId, sendsOutcomes, logger);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
-            return new HostedConsumer(topic, options, createHandlers(services, forwarder), forwarder, health, logger);
+            health.Add(forwarder);
+            return new HostedConsumer(topic, options, createHandlers(services, deserializer, forwarder), forwarder, health, logger);
         });
-        return this;
+        return _root;
     }
 }

@@ -11,7 +11,8 @@ namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
 /// Reports the failure status when a hosted consumer cannot read or a client gets no response from any broker within five seconds. Reports
-/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record. Safe from any thread.
+/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record, or while a retry or dead-letter topic has not been
+/// writable since the start. Safe from any thread.
 /// </summary>
 public sealed class BarnabasHealthCheck : IHealthCheck
 {
@@ -19,6 +20,7 @@ public sealed class BarnabasHealthCheck : IHealthCheck
 
     private readonly IServiceProvider _services;
     private readonly ConcurrentQueue<(ConsumerHealth Health, ClientCore Client)> _consumers = new();
+    private readonly ConcurrentQueue<FailedRecordForwarder> _forwarders = new();
 
     internal BarnabasHealthCheck(IServiceProvider services) => _services = services;
 
@@ -44,12 +46,19 @@ public sealed class BarnabasHealthCheck : IHealthCheck
             return new HealthCheckResult(failed, $"No broker responds: {unreachable.Message}", unreachable);
         }
 
-        string[] stuck = [.. _consumers.SelectMany(consumer => consumer.Health.FindStuckPartitions())];
-        return stuck.Length > 0 ? HealthCheckResult.Degraded(string.Join("; ", stuck)) : HealthCheckResult.Healthy();
+        string[] problems =
+        [
+            .. _consumers.SelectMany(consumer => consumer.Health.FindStuckPartitions()),
+            .. _forwarders.SelectMany(forwarder => forwarder.Problems),
+        ];
+        return problems.Length > 0 ? HealthCheckResult.Degraded(string.Join("; ", problems)) : HealthCheckResult.Healthy();
     }
 
     /// <summary>Includes a hosted consumer in the check.</summary>
     internal void Add(ConsumerHealth health, ClientCore client) => _consumers.Enqueue((health, client));
+
+    /// <summary>Includes the topics that a hosted consumer writes in the check.</summary>
+    internal void Add(FailedRecordForwarder forwarder) => _forwarders.Enqueue(forwarder);
 
     /// <summary>Sends a Metadata request over the client's own connections, so that its addresses and credentials are tested.</summary>
     private static async Task<BarnabasException?> ProbeAsync(ClientCore client, CancellationToken cancellationToken)

@@ -26,6 +26,6 @@ public static class BarnabasServices
     private static BarnabasBuilder Add(IServiceCollection services, IEnumerable<KeyValuePair<string, string?>> settings)
     {
         services.TryAddSingleton(provider => new BarnabasHealthCheck(provider));
-        return new BarnabasBuilder(services, new HostedClientSettings(settings));
+        return new BarnabasBuilder(services, new ClusterConfiguration(settings));
     }
 }

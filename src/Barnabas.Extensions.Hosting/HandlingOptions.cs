@@ -10,7 +10,8 @@ namespace Barnabas.Extensions.Hosting;
 /// </summary>
 public sealed class HandlingOptions
 {
-    internal HandlingOptions(ConsumerOptions consumer) => Consumer = consumer;
+    internal HandlingOptions(ConsumerOptions consumer, ProducerOptions? producer = null) =>
+        (Consumer, Producer) = (consumer, producer ?? new());
 
     // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
 
@@ -51,6 +52,14 @@ public sealed class HandlingOptions
     /// <c>enable.auto.commit</c>.
     /// </summary>
     public ConsumerOptions Consumer { get; }
+
+    /// <summary>
+    /// The options of the producer that sends retries, dead letters and the outcomes of checks, initialized from configuration. Without an
+    /// address, or with the consumer's, it uses the TLS and SASL settings of <see cref="Consumer"/> unless it has its own credentials. With
+    /// another address, it inherits nothing, and only dead letters go to another cluster. It always uses <c>acks=all</c>, and ignores
+    /// <c>transactional.id</c> and <c>max.request.size</c>. Invalid options fail the start of a consumer that needs the producer.
+    /// </summary>
+    public ProducerOptions Producer { get; }
 
     /// <summary>
     /// The maximum number of records, of different keys or partitions, that are handled concurrently. Must be at least 1. The default is
@@ -140,7 +149,8 @@ public sealed class HandlingOptions
 
     /// <summary>
     /// The topic that receives a record after its last attempt, with its original key, value and headers, and added headers that describe
-    /// the failure. The default is null, for none.
+    /// the failure. A record whose handler throws <see cref="RejectRecordException"/> goes there immediately. The default is null, for
+    /// none.
     /// </summary>
     public string? DeadLetterTopic { get; set; }
 }

@@ -83,4 +83,26 @@ internal static partial class Log
 
     [LoggerMessage(17, LogLevel.Warning, "{Partition} at offset {Offset} cannot be deserialized yet. The consumer retries")]
     public static partial void NotPrepared(ILogger logger, string partition, long offset, Exception error);
+
+    [LoggerMessage(30, LogLevel.Warning, "The consumer {GroupId} cannot write to {Topic}: {Problem}")]
+    public static partial void CannotForward(ILogger logger, string? groupId, string topic, string problem);
+
+    [LoggerMessage(
+        31,
+        LogLevel.Warning,
+        "{Partition} at offset {Offset} was forwarded without some barnabas.failed headers, which exceed the size limit of {Topic}. "
+            + "Raise max.message.bytes of that topic"
+    )]
+    public static partial void HeadersOmitted(ILogger logger, string partition, long offset, string topic);
+
+    [LoggerMessage(
+        32,
+        LogLevel.Error,
+        "The handler rejected {Partition} at offset {Offset}, or its batch, but it is retried because group {GroupId} has no dead-letter "
+            + "topic. Set HandlingOptions.DeadLetterTopic, or return from the handler to skip a record"
+    )]
+    public static partial void RejectedWithoutDeadLetterTopic(ILogger logger, string partition, long offset, string? groupId);
+
+    [LoggerMessage(33, LogLevel.Warning, "{Ambiguity}")]
+    public static partial void Ambiguous(ILogger logger, string ambiguity);
 }

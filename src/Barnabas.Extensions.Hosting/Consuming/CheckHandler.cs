@@ -25,7 +25,8 @@ internal sealed class CheckHandler<TKey, TValue>(
         if (OutcomeRecord.Create<byte[]?, byte[]?>(outcome, headers.Topic, headers.Partition, record.Key, headers.Id) is { } outcomeRecord)
         {
             await forwarder
-                .Producers.SendToConsumerClusterAsync(
+                .Producers.SendAsync(
+                    new(headers.Topic),
                     producer => producer.SendAsync(outcomeRecord, cancellationToken).AsTask(),
                     cancellationToken
                 )

@@ -4,44 +4,70 @@ using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Scheduling;
 using Barnabas.Protocol.Schedules;
+using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>
 /// Forwards failed records unchanged, with added headers that describe their origin and their failure. Safe on any thread.
 /// </summary>
-internal sealed class FailedRecordForwarder(ForwardingProducers producers, string groupId) : IAsyncDisposable
+internal sealed class FailedRecordForwarder : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
+        Error = Prefix + "error",
         Retries = Prefix + "retries";
     private const int MaxMessageChars = 1000;
 
+    private readonly string _groupId;
+    private readonly ILogger _logger;
+    private readonly ForwardingProducers? _producers;
+    private readonly ForwardingCheck? _check;
+
+    /// <summary>Validates the producer's options if the consumer can need the producer. It does not connect.</summary>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
+    public FailedRecordForwarder(
+        ClusterConfiguration configuration,
+        HandlingOptions options,
+        string groupId,
+        bool sendsOutcomes,
+        ILogger logger
+    )
+    {
+        (_groupId, _logger) = (groupId, logger);
+        var targets = ForwardingCheck.GetTargets(options).Concat(sendsOutcomes ? [new(Topic: null)] : []).ToArray();
+        if (targets.Length > 0)
+        {
+            _producers = new(ForwardingSettings.Create(configuration, options));
+            _check = new(_producers, targets, options, logger);
+        }
+    }
+
     /// <summary>The hosted consumer's own producers.</summary>
-    public ForwardingProducers Producers => producers;
+    public ForwardingProducers Producers => _producers ?? throw new InvalidOperationException("The consumer has no topic to write.");
+
+    /// <inheritdoc cref="ForwardingCheck.Problems"/>
+    public string[] Problems => _check?.Problems ?? [];
 
     /// <summary>Returns how often a record from the retry topic of a backoff has passed through the schedule topic.</summary>
     public static int GetRetries(RawRecord record) => Math.Min(CheckHeaders.ReadNumber(record.Headers, Retries) ?? 1, int.MaxValue - 1);
 
+    /// <summary>Starts checking in the background that the consumer can write its topics.</summary>
+    public void Start() => _check?.Start();
+
     /// <summary>Sends a record to a dead-letter topic, partitioned by its key, and waits for the acknowledgement.</summary>
-    public async Task SendDeadLetterAsync(
+    public Task SendDeadLetterAsync(
         RawRecord record,
         string topic,
         Exception error,
         int failures,
         int retries,
         CancellationToken cancellationToken
-    ) =>
-        await producers
-            .Configured.SendAsync(CreateRecord(record, topic, error, failures, retries), cancellationToken)
-            .ConfigureAwait(false);
+    ) => SendAsync(record, new(topic, IsDeadLetter: true), CreateHeaders(record, error, failures, retries), null, cancellationToken);
 
     /// <summary>Sends a record to a retry topic, partitioned by its key, and waits for the acknowledgement.</summary>
     public Task SendRetryAsync(RawRecord record, string topic, Exception error, int failures, CancellationToken cancellationToken) =>
-        producers.SendToConsumerClusterAsync(
-            producer => producer.SendAsync(CreateRecord(record, topic, error, failures, retries: 0), cancellationToken).AsTask(),
-            cancellationToken
-        );
+        SendAsync(record, new(topic), CreateHeaders(record, error, failures, retries: 0), null, cancellationToken);
 
     /// <summary>Sends a record to the schedule topic for its next retry, and waits for the acknowledgement.</summary>
     /// <exception cref="BarnabasException">The send failed, or the record would not return to this consumer.</exception>
@@ -53,16 +79,13 @@ internal sealed class FailedRecordForwarder(ForwardingProducers producers, strin
         int failures,
         int retry,
         CancellationToken cancellationToken
-    )
-    {
-        var scheduled = CreateRecord(record, backoff.ScheduleTopic, error, failures, retry) with { Delay = delay };
-        return producers.SendToConsumerClusterAsync(
-            producer => ScheduleAsync(producer, scheduled, backoff, cancellationToken),
-            cancellationToken
-        );
-    }
+    ) => SendAsync(record, new(backoff.ScheduleTopic), CreateHeaders(record, error, failures, retry), (backoff, delay), cancellationToken);
 
-    public ValueTask DisposeAsync() => producers.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await (_check?.DisposeAsync() ?? default).ConfigureAwait(false);
+        await (_producers?.DisposeAsync() ?? default).ConfigureAwait(false);
+    }
 
     private static async Task ScheduleAsync(
         Producer<byte[]?, byte[]?> producer,
@@ -85,7 +108,50 @@ internal sealed class FailedRecordForwarder(ForwardingProducers producers, strin
         await producer.SendAsync(record, cancellationToken).ConfigureAwait(false);
     }
 
-    private ProduceRecord<byte[]?, byte[]?> CreateRecord(RawRecord record, string topic, Exception error, int failures, int retries)
+    /// <summary>Sends a record, with fewer added headers if it is too large with them. Its key would otherwise stay blocked.</summary>
+    private async Task SendAsync(
+        RawRecord record,
+        ForwardingTarget target,
+        List<KeyValuePair<string, byte[]?>> headers,
+        (BackoffOptions Backoff, TimeSpan Delay)? schedule,
+        CancellationToken cancellationToken
+    )
+    {
+        var fullCount = headers.Count;
+        while (true)
+        {
+            var copy = new ProduceRecord<byte[]?, byte[]?>(target.Topic!, record.Key, record.Value) { Headers = headers };
+            try
+            {
+                await Producers.SendAsync(target, producer => SendCopyAsync(producer, copy), cancellationToken).ConfigureAwait(false);
+                break;
+            }
+            catch (BarnabasException error) when (error.Error == ErrorCode.MessageTooLarge && headers.Exists(IsOptional))
+            {
+                // The error is the largest header, and the log has it too.
+                if (headers.RemoveAll(header => header.Key == Error) == 0)
+                {
+                    headers.RemoveAll(IsOptional);
+                }
+            }
+        }
+
+        if (headers.Count < fullCount)
+        {
+            Log.HeadersOmitted(_logger, record.Partition.ToString(), record.Offset, target.Topic!);
+        }
+
+        Task SendCopyAsync(Producer<byte[]?, byte[]?> producer, ProduceRecord<byte[]?, byte[]?> copy) =>
+            schedule is var (backoff, delay)
+                ? ScheduleAsync(producer, copy with { Delay = delay }, backoff, cancellationToken)
+                : producer.SendAsync(copy, cancellationToken).AsTask();
+
+        // Without its count, a scheduled record would be retried indefinitely.
+        bool IsOptional(KeyValuePair<string, byte[]?> header) =>
+            header.Key.StartsWith(Prefix, StringComparison.Ordinal) && (schedule is null || header.Key != Retries);
+    }
+
+    private List<KeyValuePair<string, byte[]?>> CreateHeaders(RawRecord record, Exception error, int failures, int retries)
     {
         var headers = record.Headers.ToArray().ToList();
         if (!headers.Exists(header => header.Key == Topic))
@@ -95,29 +161,24 @@ internal sealed class FailedRecordForwarder(ForwardingProducers producers, strin
             headers.Add(CreateHeader(Prefix + "partition", record.Partition.Partition));
             headers.Add(CreateHeader(Prefix + "offset", record.Offset));
             headers.Add(CreateHeader(Prefix + "timestamp", record.TimestampMs));
-            headers.Add(CreateHeader(Prefix + "group", groupId));
+            headers.Add(CreateHeader(Prefix + "group", _groupId));
         }
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.
         var id = headers.FindLast(header => header is { Key: ScheduleHeaders.Id, Value.Length: > 0 });
         headers.RemoveAll(header =>
-            header.Key is Prefix + "error" or Prefix + "attempts" or Retries
+            header.Key is Error or Prefix + "attempts" or Retries
             || !ScheduleHeaderNames.IsForwardable(header.Key)
             || (header.Key == ScheduleHeaders.Id && (id.Value is null || header.Value != id.Value))
         );
-        headers.Add(
-            CreateHeader(
-                Prefix + "error",
-                $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"
-            )
-        );
+        headers.Add(CreateHeader(Error, $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"));
         headers.Add(CreateHeader(Prefix + "attempts", failures));
         if (retries > 0)
         {
             headers.Add(CreateHeader(Retries, retries));
         }
 
-        return new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = headers };
+        return headers;
     }
 
     private static KeyValuePair<string, byte[]?> CreateHeader(string name, IFormattable number) =>

@@ -23,10 +23,15 @@ internal sealed class FailurePolicy(
     /// <summary>The number of failures at which a record degrades the health check. Fewer failures count as transient.</summary>
     private const int StuckAfterFailures = 3;
 
+    /// <summary>Whether a record that fails with this error gets no further attempt, because of the record's own content.</summary>
+    public bool IsPermanent(Exception error) =>
+        options.DeadLetterTopic is not null && error is UnreadableException or RejectRecordException;
+
     /// <summary>Returns the topic to which a failed record is forwarded, or null if it is retried in place.</summary>
     public string? FindNextTopic(Exception error, int failures) =>
         // A retry cannot fix a deserialization error, and must not overlap an abandoned handler.
         error is UnreadableException or AbandonedException
+        || IsPermanent(error)
             ? options.DeadLetterTopic
         : failures >= options.MaxAttempts || isRetryTopic ? nextTopic
         : null;
@@ -41,6 +46,8 @@ internal sealed class FailurePolicy(
         {
             return false;
         }
+
+        LogIfRejectionIsRetried(record, error);
 
         // A record that was replayed from a dead-letter topic still has its old count, which only the retry topic may trust.
         var backoff = options.Backoff;
@@ -81,6 +88,7 @@ internal sealed class FailurePolicy(
     public TimeSpan BackOff(RawRecord record, int count, Exception error, int failures)
     {
         var delayMs = new RetryBackoff(options.MinRetryDelayMs, options.MaxRetryDelayMs).GetDelayMs(failures - 1);
+        LogIfRejectionIsRetried(record, error);
         if (count == 1)
         {
             Log.Rests(logger, record.Partition.ToString(), record.Offset, failures, delayMs, error);
@@ -90,11 +98,25 @@ internal sealed class FailurePolicy(
             Log.BatchFailed(logger, count, record.Partition.ToString(), record.Offset, failures, delayMs, error);
         }
 
-        if (failures >= Math.Min(options.MaxAttempts, StuckAfterFailures))
+        if (error is RejectRecordException)
+        {
+            var obstacle = options.DeadLetterTopic is { } topic ? $"it cannot be forwarded to {topic}" : "DeadLetterTopic is not set";
+            health.ReportStuck(record, $"the handler rejected it, but {obstacle}: {error.Message}");
+        }
+        else if (failures >= Math.Min(options.MaxAttempts, StuckAfterFailures))
         {
             health.ReportStuck(record, $"{failures} attempts failed, the last one with: {error.Message}");
         }
 
         return TimeSpan.FromMilliseconds(delayMs);
+    }
+
+    /// <summary>Without a dead-letter topic, a rejected record is retried like any other, because skipping it would lose it.</summary>
+    private void LogIfRejectionIsRetried(RawRecord record, Exception error)
+    {
+        if (error is RejectRecordException && options.DeadLetterTopic is null)
+        {
+            Log.RejectedWithoutDeadLetterTopic(logger, record.Partition.ToString(), record.Offset, options.Consumer.GroupId);
+        }
     }
 }

@@ -1,49 +1,88 @@
+using System.Collections.Concurrent;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Connections;
-using Barnabas.Client.Producing;
-using Barnabas.Client.Serialization;
-using Barnabas.Messages;
 using RawProducer = Barnabas.Client.Producer<byte[]?, byte[]?>;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>The producers of a hosted consumer, which are created on first use. Safe on any thread.</summary>
-/// <param name="options">The settings of the producer section, which may name another cluster than the consumer's.</param>
-/// <param name="consumer">The consumer's settings.</param>
-internal sealed class ForwardingProducers(ProducerOptions options, ConsumerOptions consumer) : IAsyncDisposable
+/// <summary>A topic that a hosted consumer writes. Immutable.</summary>
+/// <param name="Topic">The topic, or null to test only the connection.</param>
+/// <param name="IsDeadLetter">Whether the topic may be in another cluster. All other records must reach the consumer's cluster.</param>
+internal readonly record struct ForwardingTarget(string? Topic, bool IsDeadLetter = false);
+
+/// <summary>Selects the producer with which a hosted consumer writes each topic. Safe on any thread.</summary>
+internal sealed class ForwardingProducers : IAsyncDisposable
 {
-    private readonly Lazy<RawProducer> _configured = new(() => new(options)),
-        _local =
-            new(() =>
-                new(new ProducerCore(consumer.ToConnectionSettings(), options.ToSettings()), Serdes.For<byte[]?>(), Serdes.For<byte[]?>())
-            );
-    private volatile RawProducer? _chosen;
+    private readonly ForwardingRoute _preferred,
+        _consumer;
+    private readonly ForwardingRoute? _common;
+    private readonly ConcurrentDictionary<ForwardingTarget, ForwardingRoute> _selected = new();
 
-    /// <summary>The producer for the cluster of the producer section.</summary>
-    public RawProducer Configured => _configured.Value;
-
-    /// <summary>Runs a send whose record must arrive in the consumer's cluster.</summary>
-    /// <exception cref="BarnabasException">A cluster did not respond, or the send failed.</exception>
-    public async Task SendToConsumerClusterAsync(Func<RawProducer, Task> send, CancellationToken cancellationToken)
+    public ForwardingProducers(ForwardingSettings settings)
     {
-        var producer = _chosen ??= await IsSameClusterAsync(cancellationToken).ConfigureAwait(false) ? Configured : _local.Value;
+        _preferred = new(settings.Preferred, settings);
+        _consumer = _preferred.HasConsumerAddress ? _preferred : new(settings.Consumer, settings);
+        _common = settings.Common is { } common ? new(common, settings) : null;
+    }
+
+    private IEnumerable<ForwardingRoute> Routes => new[] { _preferred, _consumer, _common }.OfType<ForwardingRoute>().Distinct();
+
+    /// <summary>Runs a send with the producer for its topic.</summary>
+    /// <exception cref="BarnabasException">The send failed.</exception>
+    public async Task SendAsync(ForwardingTarget target, Func<RawProducer, Task> send, CancellationToken cancellationToken)
+    {
+        if (!_selected.TryGetValue(target, out var route))
+        {
+            route = _selected[target] = GetCandidates(target) is [var only]
+                ? only
+                : (await ProbeAsync(target, cancellationToken).ConfigureAwait(false)).Route;
+        }
+
         try
         {
-            await send(producer).ConfigureAwait(false);
+            await send(route.Producer).ConfigureAwait(false);
         }
-        catch (BarnabasException error) when (IsFromMirrorTopic(error) && producer != Configured)
+        catch (BarnabasException error) when (IsFromMirrorTopic(error) && route.HasConsumerAddress && FindRemoteRoute() is { } source)
         {
             // The consumer reads a read-only mirror, which receives its records through the source cluster.
-            await send(Configured).ConfigureAwait(false);
+            await send(source.Producer).ConfigureAwait(false);
         }
+        catch (BarnabasException error) when (error.Error != ErrorCode.MessageTooLarge)
+        {
+            _selected.TryRemove(target, out _);
+            throw;
+        }
+    }
+
+    /// <summary>Returns the first route that can write the topic, or else the one that comes closest.</summary>
+    public async Task<TopicProbe> ProbeAsync(ForwardingTarget target, CancellationToken cancellationToken)
+    {
+        var probes = new List<TopicProbe>();
+        foreach (var route in GetCandidates(target))
+        {
+            var probe = await route.ProbeAsync(target.Topic, cancellationToken).ConfigureAwait(false);
+            if (!target.IsDeadLetter && !await IsConsumerClusterAsync(probe, cancellationToken).ConfigureAwait(false))
+            {
+                continue;
+            }
+
+            probes.Add(probe);
+
+            // An outage of the consumer's cluster must not divert records.
+            if (probe.Access == TopicAccess.Writable || (probe.Access == TopicAccess.Unknown && route.HasConsumerAddress))
+            {
+                break;
+            }
+        }
+
+        return probes.MinBy(probe => probe.Access)!;
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var producer in new[] { _configured, _local }.Where(producer => producer.IsValueCreated))
+        foreach (var route in Routes)
         {
-            await producer.Value.DisposeAsync().ConfigureAwait(false);
+            await route.DisposeAsync().ConfigureAwait(false);
         }
     }
 
@@ -51,24 +90,12 @@ internal sealed class ForwardingProducers(ProducerOptions options, ConsumerOptio
     private static bool IsFromMirrorTopic(BarnabasException error) =>
         error.Error == ErrorCode.PolicyViolation && error.Message.Contains("belongs to the mirror", StringComparison.Ordinal);
 
-    private async Task<bool> IsSameClusterAsync(CancellationToken cancellationToken) =>
-        options.BootstrapServers == consumer.BootstrapServers
-        || (
-            await GetClusterIdAsync(Configured, cancellationToken).ConfigureAwait(false) is { } id
-            && id == await GetClusterIdAsync(_local.Value, cancellationToken).ConfigureAwait(false)
-        );
+    private ForwardingRoute? FindRemoteRoute() => Routes.FirstOrDefault(route => !route.HasConsumerAddress);
 
-    private async Task<string?> GetClusterIdAsync(RawProducer producer, CancellationToken cancellationToken)
-    {
-        var metadata = await producer
-            .Client.SendAsync<MetadataResponse>(
-                RequestTarget.Any,
-                _ => new MetadataRequest { Topics = [] },
-                response => response.ErrorCode,
-                options.RequestTimeoutMs,
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return metadata.ClusterId;
-    }
+    private ForwardingRoute[] GetCandidates(ForwardingTarget target) =>
+        target.IsDeadLetter && !_preferred.HasConsumerAddress ? [_preferred] : [.. Routes];
+
+    private async Task<bool> IsConsumerClusterAsync(TopicProbe probe, CancellationToken cancellationToken) =>
+        probe.Route.HasConsumerAddress
+        || (probe.ClusterId is { } id && id == (await _consumer.ProbeAsync(null, cancellationToken).ConfigureAwait(false)).ClusterId);
 }

@@ -30,7 +30,7 @@ public sealed class HostingPageTests
         var parts = Snippets
             .In("docs/develop/hosted-consumers.md", "csharp")
             .ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
-        Assert.Equal((9, 3), (parts[false].Count(), parts[true].Count()));
+        Assert.Equal((11, 3), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
             "page",
