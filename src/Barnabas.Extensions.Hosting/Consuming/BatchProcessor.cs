@@ -112,8 +112,8 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
         {
             foreach (var part in parts)
             {
-                // An unreadable record does not count as a failed attempt for the other records.
-                await ProcessAsync(context, part, failures - (error is UnreadableException ? 1 : 0)).ConfigureAwait(false);
+                // A permanent failure does not count as a failed attempt for the other records.
+                await ProcessAsync(context, part, failures - (policy.IsPermanent(error) ? 1 : 0)).ConfigureAwait(false);
             }
 
             return null;

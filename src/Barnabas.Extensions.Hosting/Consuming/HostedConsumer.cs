@@ -62,6 +62,7 @@ internal sealed class HostedConsumer(
 
         options.Consumer.GroupInstanceId = instance;
         options.Consumer.OffsetReset = reset;
+        forwarder.Start();
         return Task.CompletedTask;
     }
 
