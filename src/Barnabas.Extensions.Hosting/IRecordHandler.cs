@@ -8,8 +8,8 @@ namespace Barnabas.Extensions.Hosting;
 public interface IRecordHandler<TKey, TValue>
 {
     /// <summary>
-    /// Handles a record. Records with the same key and partition are handled in order, and others concurrently. A record can be delivered
-    /// again after a failure or a crash.
+    /// Handles a record. Records are handled in the order of <see cref="HandlingOptions.Order"/>, by default that of their key. A record
+    /// can be delivered again after a failure or a crash.
     /// </summary>
     /// <remarks>A share consumer handles records in any order. Returning accepts the record, <see cref="RejectRecordException"/> rejects
     /// it, and any other exception releases it. The token is canceled when the shutdown timeout expires or the lock is lost.</remarks>

@@ -67,6 +67,33 @@ public sealed class SchedulingTests(BrokersFixture brokers)
     }
 
     [Fact]
+    public async Task Free_handler_stays_with_a_fast_partition_while_a_slow_one_has_all_others()
+    {
+        var keys = Enumerable.Range(0, 50).Select(key => $"{key}").ToArray();
+        await KeyedRecords.WriteAsync(_port, _topic, 0, keys);
+        await using var consumer = Create();
+        using var released = new SemaphoreSlim(0);
+        var started = 0;
+        var handling = consumer.HandleAsync(
+            async (record, cancellationToken) =>
+            {
+                Interlocked.Increment(ref started);
+                await (record.Partition.Partition == 0 ? released.WaitAsync(cancellationToken) : Task.CompletedTask);
+                await Add(record);
+            },
+            concurrency: 4
+        );
+        Polling.Until(() => Volatile.Read(ref started) == 4);
+        await KeyedRecords.WriteAsync(_port, _topic, 1, keys);
+        var fast = await consumer.Core.CallAsync(() => consumer.Core.Assigned[new(_topic, 1)]);
+        Polling.Until(() => fast.Run?.DeliveredTo == keys.Length);
+        released.Release();
+        Polling.Until(() => _handled.Count == keys.Length + 1);
+        released.Release(keys.Length);
+        await StopAfterAsync(consumer, handling, 2 * keys.Length);
+    }
+
+    [Fact]
     public async Task Unreadable_record_waits_for_the_earlier_records_of_its_partition_while_others_continue()
     {
         await KeyedRecords.WriteAsync(_port, _topic, 0, ["slow", "unreadable"]);
