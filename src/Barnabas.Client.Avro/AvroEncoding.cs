@@ -43,7 +43,8 @@ internal static class AvroEncoding
                 Write(unknown.BaseSchema, value, output, depth);
                 break;
             case var _ when Rank(schema, value) == Mismatch:
-                throw CreateMismatch(schema, value);
+                Write(schema, FindEqualValue(schema, value) ?? throw CreateMismatch(schema, value), output, depth);
+                break;
             case (LogicalSchema logical, DateTime time) when AvroTimes.FindUnit(logical) is not null:
                 output.WriteLong(AvroTimes.ToNumber(logical, time));
                 break;
@@ -187,8 +188,25 @@ internal static class AvroEncoding
             }
         }
 
+        if (best >= 0)
+        {
+            return best;
+        }
+
+        for (var i = 0; i < union.Count && lowest != Exact; i++)
+        {
+            if (FindEqualValue(union[i], value) is { } equal && Rank(union[i], equal) is var rank && rank < lowest)
+            {
+                (best, lowest) = (i, rank);
+            }
+        }
+
         return best >= 0 ? best : throw CreateMismatch(union, value);
     }
+
+    /// <summary>Returns the same value in a representation that the type holds, or null.</summary>
+    private static object? FindEqualValue(Schema schema, object? value) =>
+        AvroConversions.Convert(schema, value) is { } equal && Rank(schema, equal) != Mismatch ? equal : null;
 
     /// <summary>Returns how well a type holds a value, without looking at fields or items. Lower is better.</summary>
     private static long Rank(Schema schema, object? value) =>
@@ -262,7 +280,10 @@ internal static class AvroEncoding
     {
         var actual = value switch
         {
+            // The library prints one character for each place.
+            AvroDecimal { Scale: < 0 or > 100 } number => $"a decimal with scale {number.Scale}",
             AvroDecimal number => $"the decimal {number} with scale {number.Scale}",
+            decimal number => string.Create(CultureInfo.InvariantCulture, $"the decimal {number}"),
             TimeSpan time => $"the time {time}",
             _ => GetSchema(value)?.Fullname ?? value?.GetType().Name ?? "null",
         };

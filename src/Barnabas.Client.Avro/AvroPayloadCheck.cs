@@ -35,6 +35,10 @@ internal ref struct AvroPayloadCheck
         }
     }
 
+    /// <summary>Returns the position of the branch with which a payload starts.</summary>
+    /// <exception cref="InvalidDataException">The union has no such branch.</exception>
+    public static int ReadBranch(UnionSchema union, ReadOnlySpan<byte> payload) => new AvroPayloadCheck(payload).ReadIndex(union.Count);
+
     private static InvalidDataException Malformed(string reason) => new($"The Avro data cannot be read: {reason}.");
 
     private void Walk(Schema schema, int depth)

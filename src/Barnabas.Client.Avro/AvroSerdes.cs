@@ -1,3 +1,4 @@
+using System.Buffers;
 using Avro;
 using Avro.Generic;
 using Avro.Specific;
@@ -18,10 +19,11 @@ public static class AvroSerdes
     /// <param name="options">The options, or null to register the schema.</param>
     /// <param name="cancellationToken">Stops waiting for the registry.</param>
     /// <exception cref="SchemaRegistryException">The registry rejected or lacks the schema, or is unavailable.</exception>
-    /// <exception cref="InvalidOperationException">The latest version was selected, but neither it nor a branch of its union has the same
-    /// names and encoding as the schema.</exception>
-    /// <exception cref="InvalidDataException">The latest version was selected, but Apache.Avro cannot parse it.</exception>
-    /// <exception cref="ArgumentException">Apache.Avro has changed a default. See <see cref="AvroSchemas"/>.</exception>
+    /// <exception cref="InvalidOperationException">A registered version was selected, but neither it nor a branch of its union has the
+    /// same names and encoding as the schema.</exception>
+    /// <exception cref="InvalidDataException">A registered version was selected, but Apache.Avro cannot parse it.</exception>
+    /// <exception cref="ArgumentException">The options conflict, or Apache.Avro has changed a default. See
+    /// <see cref="AvroSchemas"/>.</exception>
     public static async Task<SchemaSerde<T>> CreateAvroSerdeAsync<T>(
         this SchemaRegistryClient registry,
         string subject,
@@ -31,8 +33,8 @@ public static class AvroSerdes
         where T : class, ISpecificRecord, new()
     {
         var schema = new T().Schema;
-        var (id, branch) = await ResolveAsync(registry, subject, schema, options, cancellationToken).ConfigureAwait(false);
-        return new(id, new AvroWriter<T>(schema, branch).Write, registry.CreateAvroDeserializer<T>());
+        var (id, write) = await ResolveAsync<T>(registry, subject, schema, options, cancellationToken).ConfigureAwait(false);
+        return new(id, write, registry.CreateAvroDeserializer<T>());
     }
 
     /// <summary>Registers or finds a schema, and returns a serde that writes generic records with it and resolves others to it.</summary>
@@ -51,9 +53,40 @@ public static class AvroSerdes
     )
     {
         ArgumentNullException.ThrowIfNull(schema);
-        var (id, branch) = await ResolveAsync(registry, subject, schema, options, cancellationToken).ConfigureAwait(false);
-        var writer = new AvroWriter<GenericRecord>(schema, branch);
-        return new(id, writer.Write, registry.CreateAvroDeserializer(schema));
+        var (id, write) = await ResolveAsync<GenericRecord>(registry, subject, schema, options, cancellationToken).ConfigureAwait(false);
+        return new(id, write, registry.CreateAvroDeserializer(schema));
+    }
+
+    /// <summary>Registers or finds the schema of a primitive type, and returns a serde that writes its ID. Keys often have one.</summary>
+    /// <typeparam name="T"><c>string</c>, <c>int</c>, <c>long</c>, <c>float</c>, <c>double</c>, <c>bool</c> or <c>byte[]</c>. Only a
+    /// nullable type reads a null key or a tombstone.</typeparam>
+    /// <param name="registry">The registry.</param>
+    /// <param name="subject">The subject, such as <c>orders-key</c>.</param>
+    /// <param name="options">The options, or null to register the schema.</param>
+    /// <param name="cancellationToken">Stops waiting for the registry.</param>
+    /// <exception cref="NotSupportedException">The type is not one of these.</exception>
+    /// <exception cref="SchemaRegistryException">The registry rejected or lacks the schema, or is unavailable.</exception>
+    /// <exception cref="InvalidOperationException">A registered version was selected, but it has another type.</exception>
+    public static async Task<SchemaSerde<T>> CreateAvroPrimitiveSerdeAsync<T>(
+        this SchemaRegistryClient registry,
+        string subject,
+        SchemaSerdeOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var schema = AvroPrimitive<T>.CreateSchema();
+        var (id, write) = await ResolveAsync<T>(registry, subject, schema, options, cancellationToken).ConfigureAwait(false);
+        return new(id, write, registry.CreateAvroPrimitiveDeserializer<T>());
+    }
+
+    /// <summary>Returns a deserializer for a primitive type, to which it promotes the writer's type. It registers nothing.</summary>
+    /// <typeparam name="T">A type that <see cref="CreateAvroPrimitiveSerdeAsync"/> supports.</typeparam>
+    /// <param name="registry">The registry.</param>
+    /// <exception cref="NotSupportedException">The type is not primitive.</exception>
+    public static IPreparingDeserializer<T?> CreateAvroPrimitiveDeserializer<T>(this SchemaRegistryClient registry)
+    {
+        var schema = AvroPrimitive<T>.CreateSchema();
+        return CreateDeserializer<T>(registry, schema, writer => AvroPrimitive<T>.CreateReader(writer, schema));
     }
 
     /// <summary>Returns a deserializer that resolves each record to a generated class. It registers nothing.</summary>
@@ -65,7 +98,7 @@ public static class AvroSerdes
     {
         var schema = new T().Schema;
         AvroSchemas.RequireOriginalDefaults(schema);
-        return CreateDeserializer(registry, writer => new AvroReader<T>(writer, schema, () => new T()));
+        return CreateDeserializer<T>(registry, schema, writer => new AvroReader<T>(writer, schema, () => new T()).Read);
     }
 
     /// <summary>Returns a deserializer for generic records. It registers nothing.</summary>
@@ -78,7 +111,9 @@ public static class AvroSerdes
     )
     {
         AvroSchemas.RequireOriginalDefaults(readerSchema);
-        return CreateDeserializer<GenericRecord>(registry, writer => new(writer, readerSchema ?? writer, null));
+        return CreateDeserializer<GenericRecord>(registry, readerSchema, writer =>
+            new AvroReader<GenericRecord>(writer, readerSchema ?? writer, null).Read
+        );
     }
 
     /// <summary>Returns the latest version of a subject, with its references resolved, for building generic records.</summary>
@@ -98,11 +133,32 @@ public static class AvroSerdes
         return await AvroSchemaLoader.LoadAsync(registry, latest.Schema, cancellationToken).ConfigureAwait(false);
     }
 
-    private static SchemaDeserializer<T> CreateDeserializer<T>(SchemaRegistryClient registry, Func<Schema, AvroReader<T>> createReader)
-        where T : class =>
-        new(registry, SchemaFormat.Avro, async (_, writer) =>
-            createReader(await AvroSchemaLoader.LoadAsync(registry, writer, CancellationToken.None).ConfigureAwait(false)).Read
-        );
+    private static SchemaDeserializer<T> CreateDeserializer<T>(
+        SchemaRegistryClient registry,
+        Schema? reader,
+        Func<Schema, PayloadReader<T?>> createReader
+    )
+    {
+        var name = reader?.Fullname;
+        return new(registry, SchemaFormat.Avro, async (_, writer) => createReader(await LoadAsync(writer).ConfigureAwait(false)))
+        {
+            RejectsNull = default(T) is not null,
+            RecordType = new(
+                name,
+                async (_, writer) => CreateNameReader(await LoadAsync(writer).ConfigureAwait(false)),
+                value => value is not GenericRecord record || record.Schema.Fullname == name
+            ),
+        };
+
+        Task<Schema> LoadAsync(SchemaDefinition writer) => AvroSchemaLoader.LoadAsync(registry, writer, CancellationToken.None);
+    }
+
+    private static PayloadReader<string?> CreateNameReader(Schema writer)
+    {
+        var union = writer as UnionSchema;
+        string[] names = [.. (union?.Schemas ?? [writer]).Select(each => AvroUnits.GetBase(each).Fullname)];
+        return tagged => names[union is null ? 0 : AvroPayloadCheck.ReadBranch(union, tagged.Payload)];
+    }
 
     // The library's parsing form omits logical types, and also the size of a fixed type that has one.
     private static bool HaveSameEncoding(Schema first, Schema second, HashSet<string> visited) =>
@@ -124,8 +180,7 @@ public static class AvroSerdes
     private static bool AllMatch<T>(IList<T> first, IList<T> second, Func<T, T, bool> match) =>
         first.Count == second.Count && first.Zip(second).All(pair => match(pair.First, pair.Second));
 
-    /// <summary>Returns the ID, and the position of the schema if the ID names a union.</summary>
-    private static async Task<(int Id, int? Branch)> ResolveAsync(
+    private static async Task<(int Id, Action<T, IBufferWriter<byte>> Write)> ResolveAsync<T>(
         SchemaRegistryClient registry,
         string subject,
         Schema schema,
@@ -134,25 +189,26 @@ public static class AvroSerdes
     )
     {
         AvroSchemas.RequireOriginalDefaults(schema);
-        var (id, latest) = await (options ?? SchemaSerdeOptions.Default)
-            .ResolveAsync(registry, subject, SchemaFormat.Avro, Define, cancellationToken)
+        subject = SubjectNames.Resolve(subject, (schema as NamedSchema)?.Fullname);
+        var (id, write) = await (options ?? SchemaSerdeOptions.Default)
+            .ResolveAsync(registry, subject, SchemaFormat.Avro, Define, MatchAsync, cancellationToken)
             .ConfigureAwait(false);
-        if (latest is null)
-        {
-            return (id, null);
-        }
-
-        // Avro data has no field names, so a reader would misread bytes that another schema produced.
-        var registered = await AvroSchemaLoader.LoadAsync(registry, latest.Schema, cancellationToken).ConfigureAwait(false);
-        var union = registered as UnionSchema;
-        var branch = (union?.Schemas ?? [registered]).ToList().FindIndex(each => HaveSameEncoding(each, schema, []));
-        return branch >= 0
-            ? (id, union is null ? null : branch)
-            : throw new InvalidOperationException(
-                $"Version {latest.Version} of {subject} has other names, fields or types than {schema.Fullname}. Update the application's "
-                    + "schema, or turn off UseLatestVersion."
-            );
+        return (id, write ?? CreateWriter(null));
 
         Task<SchemaDefinition> Define() => AvroSchemas.DefineAsync(registry, schema, cancellationToken);
+
+        Action<T, IBufferWriter<byte>> CreateWriter(int? branch) =>
+            schema is PrimitiveSchema ? AvroPrimitive<T>.CreateWriter(schema, branch) : new AvroWriter<T>(schema, branch).Write;
+
+        // Avro data has no field names, so a reader would misread bytes that another schema produced.
+        async Task<VersionMatch<Action<T, IBufferWriter<byte>>>> MatchAsync(SubjectVersion version)
+        {
+            var registered = await AvroSchemaLoader.LoadAsync(registry, version.Schema, cancellationToken).ConfigureAwait(false);
+            var union = registered as UnionSchema;
+            var branch = (union?.Schemas ?? [registered]).ToList().FindIndex(each => HaveSameEncoding(each, schema, []));
+            return branch >= 0
+                ? new(CreateWriter(union is null ? null : branch))
+                : new(null, $"It has other names, fields or types than {schema.Fullname}.");
+        }
     }
 }

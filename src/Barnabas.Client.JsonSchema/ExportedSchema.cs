@@ -17,16 +17,63 @@ internal static class ExportedSchema
         TransformSchemaNode = Transform,
     };
 
-    public static string Create(JsonTypeInfo type)
+    private static readonly JsonSchemaExporterOptions OutputOptions = new() { TransformSchemaNode = TransformOutput };
+
+    public static string Create(JsonTypeInfo type, string? title)
     {
         var schema = type.GetJsonSchemaAsNode(Options);
         if (schema is JsonObject root)
         {
             root.Insert(0, "$schema", Draft);
+            if (title is not null)
+            {
+                root.Insert(1, "title", title);
+            }
         }
 
         return schema.ToJsonString();
     }
+
+    /// <summary>Returns the shape of what a type writes. Its required properties are those that the serializer never omits.</summary>
+    public static SchemaShape DescribeOutput(JsonTypeInfo type)
+    {
+        try
+        {
+            return SchemaShapeParser.Parse(type.GetJsonSchemaAsNode(OutputOptions).ToJsonString());
+        }
+        catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
+        {
+            // The exporter rejects preserved references, and a context that was generated for serialization only.
+            return SchemaShape.Any;
+        }
+    }
+
+    /// <summary>Whether the derived schema requires a property because it is a constructor parameter without a default.</summary>
+    public static bool IsRequiredParameter(JsonPropertyInfo property) =>
+        property.AssociatedParameter is { HasDefaultValue: false, IsMemberInitializer: false } && !IsOptional(property);
+
+    private static JsonNode TransformOutput(JsonSchemaExporterContext context, JsonNode node)
+    {
+        var type = context.TypeInfo;
+        type = Nullable.GetUnderlyingType(type.Type) is { } underlying ? type.Options.GetTypeInfo(underlying) : type;
+        if (Transform(context, node) is JsonObject schema && schema["properties"] is JsonObject declared)
+        {
+            var written = type.Properties.Where(each => declared.ContainsKey(each.Name) && IsAlwaysWritten(each));
+            schema["required"] = new JsonArray([.. written.Select(each => (JsonNode)each.Name)]);
+        }
+
+        return node;
+    }
+
+    private static bool IsAlwaysWritten(JsonPropertyInfo property) =>
+        property is { Get: not null, ShouldSerialize: null }
+        && (property.Set is not null || property.Options is { IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false })
+        && property.Options.DefaultIgnoreCondition switch
+        {
+            JsonIgnoreCondition.Never => true,
+            JsonIgnoreCondition.WhenWritingNull => !property.IsGetNullable,
+            _ => false,
+        };
 
     private static JsonNode Transform(JsonSchemaExporterContext context, JsonNode node)
     {

@@ -20,7 +20,8 @@ public static class ProtobufSerdes
     /// <param name="options">The options, which also apply to the imported files, or null to register the schemas.</param>
     /// <param name="cancellationToken">Stops waiting for the registry.</param>
     /// <exception cref="SchemaRegistryException">The registry rejected or lacks a schema, or is unavailable.</exception>
-    /// <exception cref="InvalidOperationException">The latest version was selected, but it does not define the message.</exception>
+    /// <exception cref="InvalidOperationException">A registered version was selected, but it does not define the message, or a reader
+    /// would misread a field.</exception>
     public static async Task<SchemaSerde<T>> CreateProtobufSerdeAsync<T>(
         this SchemaRegistryClient registry,
         string subject,
@@ -32,20 +33,25 @@ public static class ProtobufSerdes
         options ??= SchemaSerdeOptions.Default;
         var message = new T().Descriptor;
         var imports = new ProtobufImports(registry, options, cancellationToken);
-        var (id, latest) = await options
-            .ResolveAsync(registry, subject, SchemaFormat.Protobuf, () => imports.DefineAsync(message.File), cancellationToken)
+        subject = SubjectNames.Resolve(subject, message.FullName);
+        var (id, selected) = await options
+            .ResolveAsync(registry, subject, SchemaFormat.Protobuf, () => imports.DefineAsync(message.File), MatchAsync, cancellationToken)
             .ConfigureAwait(false);
+        var indexes = selected ?? MessageIndexes.Encode(message.File.ToProto(), message.FullName)!;
+        return new(id, Write, registry.CreateProtobufDeserializer<T>());
 
         // The indexes refer to the file that the ID names, whose messages may have another order.
-        var file = latest is null
-            ? message.File.ToProto()
-            : await FindFileAsync(registry, new(id), cancellationToken).ConfigureAwait(false);
-        var indexes = (file is null ? null : MessageIndexes.Encode(file, message.FullName))
-            ?? throw new InvalidOperationException(
-                $"The registry has no descriptor of {message.FullName} in version {latest?.Version} of {subject}. Update the application's "
-                    + "schema, or turn off UseLatestVersion."
-            );
-        return new(id, Write, registry.CreateProtobufDeserializer<T>());
+        async Task<VersionMatch<byte[]>> MatchAsync(SubjectVersion version)
+        {
+            var file = await FindFileAsync(registry, new(version.Id), cancellationToken).ConfigureAwait(false);
+            if (file is null || MessageIndexes.Encode(file, message.FullName) is not { } found)
+            {
+                return new(null, $"The registry has no descriptor of {message.FullName} in it.");
+            }
+
+            var (difference, isFatal) = MessageComparison.ListDifferences(message, file).OrderBy(each => !each.IsFatal).FirstOrDefault();
+            return new(isFatal ? null : found, difference);
+        }
 
         void Write(T value, IBufferWriter<byte> output)
         {
@@ -63,13 +69,26 @@ public static class ProtobufSerdes
     public static IPreparingDeserializer<T?> CreateProtobufDeserializer<T>(this SchemaRegistryClient registry)
         where T : class, IMessage<T>, new()
     {
-        var name = new T().Descriptor.Name;
+        var message = new T().Descriptor;
         var parser = new MessageParser<T>(() => new T());
-        return new SchemaDeserializer<T>(registry, SchemaFormat.Protobuf, async (tag, _) =>
+        return new SchemaDeserializer<T>(registry, SchemaFormat.Protobuf, CreateReaderAsync)
+        {
+            RecordType = new(message.FullName, CreateNameReaderAsync),
+        };
+
+        async Task<PayloadReader<T?>> CreateReaderAsync(SchemaTag tag, SchemaDefinition _)
         {
             var file = await FindFileAsync(registry, tag, CancellationToken.None).ConfigureAwait(false);
-            return tagged => parser.ParseFrom(MessageIndexes.Read(tagged, file, name));
-        });
+            return tagged => parser.ParseFrom(MessageIndexes.Read(tagged, file, message.Name));
+        }
+
+        async Task<PayloadReader<string?>> CreateNameReaderAsync(SchemaTag tag, SchemaDefinition _) =>
+            MessageIndexes.CreateNameReader(
+                await FindFileAsync(registry, tag, CancellationToken.None).ConfigureAwait(false)
+                    ?? throw new InvalidDataException(
+                        "The registry has no descriptor that names its messages. Select the type by a header."
+                    )
+            );
     }
 
     /// <summary>Returns null if the registry has no descriptor, for example because it serves only the text.</summary>

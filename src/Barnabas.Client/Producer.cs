@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Producing.Transactions;
@@ -18,6 +19,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     private readonly ProducerCore _core;
     private readonly ISerializer<TKey> _keys;
     private readonly ISerializer<TValue> _values;
+    private readonly IContextualSerializer<TKey>? _contextualKeys;
+    private readonly IContextualSerializer<TValue>? _contextualValues;
 
     /// <summary>Creates a producer, which connects on first use.</summary>
     /// <param name="options">The options, which are copied.</param>
@@ -37,6 +40,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         _core = core;
         _keys = keys;
         _values = values;
+        _contextualKeys = ContextualSerializers.Find(keys);
+        _contextualValues = ContextualSerializers.Find(values);
     }
 
     internal ProducerCore Core => _core;
@@ -64,7 +69,13 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         SendSpan? span = null;
         try
         {
-            var hasKey = _keys.Serialize(record.Key, scratch.Key);
+            if (_contextualKeys is not null || _contextualValues is not null)
+            {
+                record = record with { Headers = scratch.CopyHeaders(record.Headers) };
+            }
+
+            var hasKey = _contextualKeys?.Serialize(record.Key, scratch.Key, new(record.Topic, isKey: true, scratch.EditableHeaders))
+                ?? _keys.Serialize(record.Key, scratch.Key);
             var key = hasKey ? scratch.Key.Written : OptionalBytes.Null;
             var needsScheduleTopic = record.NeedsScheduleTopic;
             bool hasValue;
@@ -72,15 +83,16 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
             if (needsScheduleTopic || record.Id is not null)
             {
                 ScheduledRecordEncoder.Validate(record, key, _core.Sender.Settings);
-                hasValue = record.HasValue && _values.Serialize(record.Value, scratch.Value);
+                hasValue = record.HasValue && SerializeValue(record, scratch);
                 headerCount = ScheduledRecordEncoder.WriteHeaders(record, scratch);
             }
             else
             {
-                hasValue = _values.Serialize(record.Value, scratch.Value);
+                hasValue = SerializeValue(record, scratch);
                 headerCount = record.Headers?.Count ?? 0;
-                foreach (var (name, value) in record.Headers ?? [])
+                for (var i = 0; i < headerCount; i++)
                 {
+                    var (name, value) = record.Headers![i];
                     scratch.AddHeader(name, value);
                 }
             }
@@ -186,6 +198,11 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
             throw;
         }
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool SerializeValue(in ProduceRecord<TKey, TValue> record, ProducerScratch scratch) =>
+        _contextualValues?.Serialize(record.Value, scratch.Value, new(record.Topic, isKey: false, scratch.EditableHeaders))
+        ?? _values.Serialize(record.Value, scratch.Value);
 
     private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancellationToken) =>
         _core.Sender.Transactions is { } transactions

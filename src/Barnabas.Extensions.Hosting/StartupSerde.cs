@@ -12,7 +12,7 @@ namespace Barnabas.Extensions.Hosting;
 internal sealed class StartupSerde<T>(
     SchemaRegistryClient registry,
     Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create
-) : ISerde<T?>, IPreparingDeserializer<T?>, IHostedLifecycleService
+) : ISerde<T?>, IContextualSerializer<T?>, IPreparingDeserializer<T?>, IHostedLifecycleService
 {
     private volatile SchemaSerde<T>? _serde;
 
@@ -21,7 +21,11 @@ internal sealed class StartupSerde<T>(
 
     public bool Serialize(T? value, IBufferWriter<byte> output) => Serde.Serialize(value, output);
 
-    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? default : Serde.Deserialize(bytes, isNull);
+    public bool Serialize(T? value, IBufferWriter<byte> output, SerializerContext context) =>
+        Serde.MultiType?.Serialize(value, output, context) ?? Serialize(value, output);
+
+    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) =>
+        isNull && default(T) is null ? default : Serde.Deserialize(bytes, isNull);
 
     public ValueTask<IDeserializer<T?>> PrepareAsync(
         ReadOnlySpan<byte> bytes,

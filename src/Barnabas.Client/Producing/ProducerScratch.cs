@@ -17,12 +17,26 @@ internal sealed class ProducerScratch
 
     public ByteWriter Headers { get; } = new();
 
+    /// <summary>The headers that serializers may change before they are encoded.</summary>
+    public List<KeyValuePair<string, byte[]?>> EditableHeaders { get; } = [];
+
     /// <summary>Takes the thread's instance. It is detached while in use, because a serializer may itself send a record.</summary>
     public static ProducerScratch Take()
     {
         var scratch = _cached ?? new ProducerScratch();
         _cached = null;
         return scratch;
+    }
+
+    /// <summary>Fills and returns <see cref="EditableHeaders"/>.</summary>
+    public List<KeyValuePair<string, byte[]?>> CopyHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    {
+        for (var i = 0; i < headers?.Count; i++)
+        {
+            EditableHeaders.Add(headers[i]);
+        }
+
+        return EditableHeaders;
     }
 
     /// <summary>Appends an encoded header.</summary>
@@ -40,6 +54,7 @@ internal sealed class ProducerScratch
         Key.Release(MaxRetainedBytes);
         Value.Release(MaxRetainedBytes);
         Headers.Release(MaxRetainedBytes);
+        EditableHeaders.Clear();
         _cached = this;
     }
 }

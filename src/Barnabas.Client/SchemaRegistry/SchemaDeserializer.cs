@@ -45,6 +45,18 @@ internal sealed class SchemaDeserializer<T> : IPreparingDeserializer<T?>
         _readers = new(registry.MaxCachedSchemas, FailureCacheMs, LoadAsync);
     }
 
+    /// <summary>The type that is read, which is null only for the result of <see cref="CreateNameDeserializer"/>.</summary>
+    public required RecordType? RecordType { get; init; }
+
+    /// <summary>Whether null is unreadable, because the default of the type is an ordinary value.</summary>
+    public bool RejectsNull { get; init; }
+
+    /// <summary>Returns a deserializer whose result is the record name of a value.</summary>
+    public SchemaDeserializer<string> CreateNameDeserializer() =>
+        new(_registry, _format, RecordType!.CreateNameReader) { RecordType = null };
+
+    public bool HasSameSource<TOther>(SchemaDeserializer<TOther> other) => _registry == other._registry && _format == other._format;
+
     public ValueTask<IDeserializer<T?>> PrepareAsync(
         ReadOnlySpan<byte> bytes,
         DeserializationContext context,
@@ -67,7 +79,11 @@ internal sealed class SchemaDeserializer<T> : IPreparingDeserializer<T?>
     {
         if (isNull)
         {
-            return default;
+            return RejectsNull
+                ? throw new FormatException(
+                    $"Cannot read null as {typeof(T).Name}. Use {typeof(T).Name}? for keys or values that may be null."
+                )
+                : default;
         }
 
         var preparation = PrepareAsync(bytes, default, CancellationToken.None);

@@ -11,6 +11,7 @@ public sealed class SchemaRegistryClient : IDisposable
 {
     private readonly RegistryClient _routes;
     private readonly LookupCache<SchemaTag, SchemaDefinition> _schemas;
+    private readonly Action<string>? _onWarning;
     private volatile bool _isDisposed;
 
     /// <summary>Creates a client without credentials, which connects on first use.</summary>
@@ -30,6 +31,7 @@ public sealed class SchemaRegistryClient : IDisposable
         _routes = new RegistryClient(options.CreateTransport(options.OnWarning));
         MaxCachedSchemas = options.MaxCachedSchemas;
         _schemas = new(MaxCachedSchemas, failureMs: 0, FetchAsync);
+        _onWarning = options.OnWarning;
     }
 
     internal int MaxCachedSchemas { get; }
@@ -117,6 +119,12 @@ public sealed class SchemaRegistryClient : IDisposable
     }
 
     internal Task<SchemaDefinition?> FindSchemaAsync(SchemaTag tag) => _schemas.GetAsync(tag);
+
+    internal void Warn(string message) => _onWarning?.Invoke(message);
+
+    /// <inheritdoc cref="RegistryClient.ListVersionsAsync"/>
+    internal Task<int[]> ListVersionsAsync(string subject, bool includesDeleted, CancellationToken cancellationToken) =>
+        CallAsync($"list the versions of {subject}", () => _routes.ListVersionsAsync(subject, includesDeleted, cancellationToken));
 
     /// <inheritdoc cref="RegistryClient.FindDescriptorAsync"/>
     internal Task<string?> FindDescriptorAsync(SchemaTag tag, CancellationToken cancellationToken) =>

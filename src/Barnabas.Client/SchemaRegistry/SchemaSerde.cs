@@ -11,18 +11,28 @@ namespace Barnabas.Client.SchemaRegistry;
 /// <typeparam name="T">The type of the values.</typeparam>
 public sealed class SchemaSerde<T> : ISerde<T?>, IPreparingDeserializer<T?>
 {
-    private readonly Action<T, IBufferWriter<byte>> _write;
-    private readonly IPreparingDeserializer<T?> _deserializer;
+    private readonly Action<T, IBufferWriter<byte>>? _write;
 
     internal SchemaSerde(int schemaId, Action<T, IBufferWriter<byte>> write, IPreparingDeserializer<T?> deserializer)
     {
         SchemaId = schemaId;
         _write = write;
-        _deserializer = deserializer;
+        Deserializer = deserializer;
     }
 
-    /// <summary>The ID that precedes each serialized value.</summary>
+    internal SchemaSerde(IContextualSerializer<T?> multiType, IPreparingDeserializer<T?> deserializer)
+    {
+        MultiType = multiType;
+        Deserializer = deserializer;
+    }
+
+    /// <summary>The ID that precedes each serialized value, or 0 for a <see cref="MultiTypeSerde{TBase}"/>, which has several.</summary>
     public int SchemaId { get; }
+
+    internal IPreparingDeserializer<T?> Deserializer { get; }
+
+    /// <summary>The serializer that a producer calls in place of this one, or null for a serde with one schema.</summary>
+    internal IContextualSerializer<T?>? MultiType { get; }
 
     /// <inheritdoc/>
     public bool Serialize(T? value, IBufferWriter<byte> output)
@@ -30,6 +40,11 @@ public sealed class SchemaSerde<T> : ISerde<T?>, IPreparingDeserializer<T?>
         if (value is null)
         {
             return false;
+        }
+
+        if (_write is null)
+        {
+            return MultiType!.Serialize(value, output);
         }
 
         SchemaTag.WritePrefix(SchemaId, output.GetSpan(SchemaTag.IdBytes));
@@ -43,7 +58,7 @@ public sealed class SchemaSerde<T> : ISerde<T?>, IPreparingDeserializer<T?>
         ReadOnlySpan<byte> bytes,
         DeserializationContext context,
         CancellationToken cancellationToken
-    ) => _deserializer.PrepareAsync(bytes, context, cancellationToken);
+    ) => Deserializer.PrepareAsync(bytes, context, cancellationToken);
 
     /// <summary>Reads a value outside a consumer. It sees no headers, and blocks while it fetches a schema that is not cached.</summary>
     /// <param name="bytes">The bytes, which start with a schema ID.</param>
@@ -51,5 +66,5 @@ public sealed class SchemaSerde<T> : ISerde<T?>, IPreparingDeserializer<T?>
     /// <exception cref="InvalidDataException">The bytes have no ID, the ID does not exist, or its schema has another format. Each format's
     /// library also has its own exceptions.</exception>
     /// <exception cref="SchemaRegistryException">The schema cannot be fetched.</exception>
-    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => _deserializer.Deserialize(bytes, isNull);
+    public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => Deserializer.Deserialize(bytes, isNull);
 }

@@ -18,33 +18,66 @@ public sealed record SchemaSerdeOptions
     public bool Normalize { get; init; }
 
     /// <summary>
-    /// Whether records carry the ID of the subject's latest version (<c>use.latest.version</c>). Nothing is registered then, whatever
-    /// <see cref="AutoRegister"/> says. The default is false.
+    /// Whether records carry the ID of the subject's latest version that matches the serde's type (<c>use.latest.version</c>). Nothing is
+    /// registered then, whatever <see cref="AutoRegister"/> says. The default is false.
     /// </summary>
     public bool UseLatestVersion { get; init; }
 
-    /// <summary>Returns the ID for a schema, and the latest version if that was selected.</summary>
-    internal async Task<(int Id, SubjectVersion? Latest)> ResolveAsync(
+    /// <summary>
+    /// The version of the subject whose ID records carry, from 1. It must match the serde's type, and may be soft-deleted. Nothing is
+    /// registered then. The default is null. Do not also set <see cref="UseLatestVersion"/> or <see cref="SchemaId"/>.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is below 1.</exception>
+    public int? Version
+    {
+        get;
+        init => field = value is not < 1 ? value : throw new ArgumentOutOfRangeException(nameof(Version), value, "Versions start at 1.");
+    }
+
+    /// <summary>
+    /// The ID that records carry (<c>use.schema.id</c>), from 1. It selects the subject's version with that ID, as <see cref="Version"/>
+    /// would. The default is null.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is below 1.</exception>
+    public int? SchemaId
+    {
+        get;
+        init => field = value is not < 1 ? value : throw new ArgumentOutOfRangeException(nameof(SchemaId), value, "IDs start at 1.");
+    }
+
+    /// <summary>
+    /// Whether a JSON Schema serde checks its type and each value against the structure of its schema. The other formats ignore this
+    /// option. The default is true.
+    /// </summary>
+    public bool ValidateJson { get; init; } = true;
+
+    /// <summary>Returns the ID for a schema. If a registered version was selected, it also returns the writer of that version.</summary>
+    internal async Task<(int Id, TWriter? Writer)> ResolveAsync<TWriter>(
         SchemaRegistryClient registry,
         string subject,
         SchemaFormat format,
         Func<Task<SchemaDefinition>> define,
+        Func<SubjectVersion, Task<VersionMatch<TWriter>>> match,
         CancellationToken cancellationToken
     )
+        where TWriter : class
     {
         ArgumentNullException.ThrowIfNull(registry);
-        ArgumentException.ThrowIfNullOrEmpty(subject);
-        if (UseLatestVersion)
+        switch (UseLatestVersion, Version, SchemaId)
         {
-            var latest = await registry.GetLatestVersionAsync(subject, cancellationToken).ConfigureAwait(false);
-            return latest.Schema.Format == format
-                ? (latest.Id, latest)
-                : throw new InvalidOperationException($"The latest version of {subject} is {latest.Schema.Format}, not {format}.");
+            case (false, null, null):
+                var schema = await define().ConfigureAwait(false);
+                return AutoRegister
+                    ? (await registry.RegisterAsync(subject, schema, Normalize, cancellationToken).ConfigureAwait(false), null)
+                    : ((await registry.LookUpAsync(subject, schema, Normalize, cancellationToken).ConfigureAwait(false)).Id, null);
+            case (true, null, null) or (false, _, null) or (false, null, _):
+                var selector = new VersionSelector<TWriter>(registry, subject, format, match);
+                return await selector.SelectAsync(this, cancellationToken).ConfigureAwait(false);
+            default:
+                throw new ArgumentException(
+                    $"The options for {subject} select a version in several ways. Set only one of {nameof(UseLatestVersion)}, "
+                        + $"{nameof(Version)} and {nameof(SchemaId)}."
+                );
         }
-
-        var schema = await define().ConfigureAwait(false);
-        return AutoRegister
-            ? (await registry.RegisterAsync(subject, schema, Normalize, cancellationToken).ConfigureAwait(false), null)
-            : ((await registry.LookUpAsync(subject, schema, Normalize, cancellationToken).ConfigureAwait(false)).Id, null);
     }
 }

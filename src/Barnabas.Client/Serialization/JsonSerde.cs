@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -7,12 +8,19 @@ using System.Text.Json.Serialization.Metadata;
 namespace Barnabas.Client.Serialization;
 
 /// <summary>Serializes values as JSON, with one cached writer per thread. Immutable.</summary>
-internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
+/// <param name="type">The metadata.</param>
+/// <param name="isRequired">Selects further properties without which an object is unreadable, or is null.</param>
+internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyInfo>? isRequired = null) : ISerde<T?>
 {
+    // Resolving metadata is slow, and an application may create a serde for each use.
+    private static readonly ConditionalWeakTable<JsonTypeInfo<T>, JsonTypeInfo<T>> Adapted = [];
+
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
-    private readonly JsonTypeInfo<T> _reading = IgnoreCase(type);
+    private readonly JsonTypeInfo<T> _reading = isRequired is null
+        ? Adapted.GetOrAdd(type, static each => AdaptForReading(each, null))
+        : AdaptForReading(type, isRequired);
     private readonly byte[][] _names = GetPropertyNames(type);
 
     public bool Serialize(T? value, IBufferWriter<byte> output)
@@ -51,23 +59,52 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
     }
 
     /// <summary>
-    /// Returns type metadata that ignores the case of property names. Producers in other languages write camelCase, which a generated
-    /// context would skip without an error.
+    /// Returns the metadata for reading. With a generated context, it ignores the case of property names, because producers in other
+    /// languages write camelCase, which the context would skip without an error.
     /// </summary>
-    private static JsonTypeInfo<T> IgnoreCase(JsonTypeInfo<T> type)
+    private static JsonTypeInfo<T> AdaptForReading(JsonTypeInfo<T> type, Predicate<JsonPropertyInfo>? isRequired)
     {
-        if (type.Options.PropertyNameCaseInsensitive || type.OriginatingResolver is not JsonSerializerContext)
+        var ignoresCase = type.Options.PropertyNameCaseInsensitive;
+        if (type.OriginatingResolver is JsonSerializerContext && !ignoresCase)
         {
-            return type;
+            // The first attempt fails if two properties of a type differ only in case.
+            return TryResolve(ignoresCase: true) ?? TryResolve(ignoresCase: false) ?? type;
         }
 
-        try
+        // Metadata that the application has built or changed by hand cannot be resolved again.
+        var isResolved = type.Options.IsReadOnly && type.Options.TryGetTypeInfo(typeof(T), out var cached) && cached == type;
+        return isResolved && (isRequired is not null || type.OriginatingResolver is JsonSerializerContext)
+            ? TryResolve(ignoresCase) ?? type
+            : type;
+
+        JsonTypeInfo<T>? TryResolve(bool ignoresCase)
         {
-            return (JsonTypeInfo<T>)new JsonSerializerOptions(type.Options) { PropertyNameCaseInsensitive = true }.GetTypeInfo(typeof(T));
+            try
+            {
+                var options = new JsonSerializerOptions(type.Options)
+                {
+                    PropertyNameCaseInsensitive = ignoresCase,
+                    TypeInfoResolver = type
+                        .Options.TypeInfoResolver?.WithAddedModifier(Require)
+                        .WithAddedModifier(JsonInitializers.Preserve),
+                };
+                options.MakeReadOnly();
+                return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+            }
+            catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
+            {
+                return null;
+            }
         }
-        catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
+
+        void Require(JsonTypeInfo each)
         {
-            return type; // Two properties of the type differ only in case.
+            foreach (var property in each.Properties.Where(property => isRequired?.Invoke(property) == true))
+            {
+                // The serializer requires only a property with a setter, but never calls that of a constructor parameter.
+                property.Set ??= static (_, _) => { };
+                property.IsRequired = true;
+            }
         }
     }
 

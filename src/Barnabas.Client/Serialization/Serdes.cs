@@ -41,7 +41,8 @@ public static class Serdes
     /// Returns a UTF-8 JSON serde that uses source-generated metadata, as in <c>Serdes.Json(MyContext.Default.Order)</c>.
     /// </summary>
     /// <remarks>A null value is a null key or a tombstone, not the text <c>null</c>. Property names are matched without regard to case. An
-    /// object whose properties are all unknown fails with a <see cref="JsonException"/>.</remarks>
+    /// object whose properties are all unknown fails with a <see cref="JsonException"/>. An absent property keeps its initial value.
+    /// </remarks>
     public static ISerde<T?> Json<T>(JsonTypeInfo<T> type) => new JsonSerde<T>(type);
 
     /// <summary>
@@ -66,6 +67,28 @@ public static class Serdes
     /// <summary>Returns a serde for a nullable value type, in which null is a null key or a tombstone.</summary>
     public static ISerde<T?> Optional<T>(ISerde<T> inner)
         where T : struct => new OptionalSerde<T>(inner);
+
+    /// <summary>
+    /// Returns a serde without types, to which you add the types of a topic. It writes the name of each value's type to a header, and
+    /// selects the deserializer by the last header with that name.
+    /// </summary>
+    /// <typeparam name="TBase">A common base class or interface of the types, or <see cref="object"/>.</typeparam>
+    /// <param name="header">The name of the header, such as <c>type</c>. Its value is UTF-8.</param>
+    /// <exception cref="ArgumentException">The name is null or empty.</exception>
+    public static MultiTypeSerde<TBase> ByHeader<TBase>(string header)
+        where TBase : class
+    {
+        ArgumentException.ThrowIfNullOrEmpty(header);
+        return new(header);
+    }
+
+    /// <summary>
+    /// Returns a serde without types, to which you add the schema serdes of a topic. It selects the deserializer by the record name in the
+    /// writer's schema, whatever its subject is.
+    /// </summary>
+    /// <typeparam name="TBase">A common base class or interface of the types, or <see cref="object"/>.</typeparam>
+    public static MultiTypeSerde<TBase> BySchema<TBase>()
+        where TBase : class => new(null);
 
     /// <summary>Returns the built-in serde for a type: a string, bytes, a number or a GUID.</summary>
     /// <exception cref="NotSupportedException">The type has no built-in serde.</exception>

@@ -60,7 +60,7 @@ public sealed class EmbeddedRegistryTests
     public async Task Programs_on_the_serializers_page_print_their_records()
     {
         using var page = new BuiltPage(Snippets.In("docs/develop/serializers.md", "csharp"));
-        foreach (var text in (string[])["CreateAvroSerdeAsync", "AddSchemaSerde"])
+        foreach (var text in (string[])["CreateAvroSerdeAsync", "AddSchemaSerde", "BySchema"])
         {
             using var process = page.Run(text, port: 0);
             using var limit = new CancellationTokenSource(Polling.Limit);

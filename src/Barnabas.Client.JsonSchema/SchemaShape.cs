@@ -1,0 +1,79 @@
+using System.Text.Json;
+
+namespace Barnabas.Client.JsonSchema;
+
+/// <summary>The types of JSON Schema. A number is an integer or has a fraction.</summary>
+[Flags]
+internal enum JsonTypes
+{
+    None = 0,
+    Null = 1,
+    Boolean = 2,
+    Integer = 4,
+    Fraction = 8,
+    Number = Integer | Fraction,
+    String = 16,
+    Array = 32,
+    Object = 64,
+    Any = 127,
+}
+
+/// <summary>
+/// The structural rules of a JSON schema: types, properties, items and enumerations. A keyword without a member here allows every value,
+/// so a value that breaks these rules always breaks the schema. Immutable once <see cref="SchemaShapeParser"/> has returned it.
+/// </summary>
+internal sealed class SchemaShape
+{
+    public static SchemaShape Any { get; } = new();
+
+    public string? Title { get; set; }
+
+    public JsonTypes Types { get; set; } = JsonTypes.Any;
+
+    /// <summary>The values of <c>enum</c> or <c>const</c>, or null. A string also has its bytes.</summary>
+    public (JsonElement Value, byte[]? Text)[]? Values { get; set; }
+
+    /// <summary>The properties that are declared or required.</summary>
+    public List<Property> Properties { get; } = [];
+
+    public int RequiredCount { get; set; }
+
+    /// <summary>The shape of all other properties, or null for any.</summary>
+    public SchemaShape? Additional { get; set; }
+
+    public SchemaShape? Items { get; set; }
+
+    /// <summary>The shapes of <c>allOf</c> and <c>$ref</c>.</summary>
+    public List<SchemaShape> All { get; } = [];
+
+    /// <summary>The branches of <c>anyOf</c> or <c>oneOf</c>, of which one must fit, unless there are none.</summary>
+    public List<SchemaShape> Branches { get; } = [];
+
+    public bool IsClosed => Additional?.Types == JsonTypes.None;
+
+    public static string Describe(JsonTypes types) =>
+        types == JsonTypes.None
+            ? "no value"
+            : $"{types}".Replace(", ", " or ").Replace(nameof(JsonTypes.Fraction), nameof(JsonTypes.Number)).ToLowerInvariant();
+
+    public Property? FindProperty(string name) => Properties.Find(each => each.Name == name);
+
+    /// <summary>Returns the names of the properties that every object requires which declares them.</summary>
+    public HashSet<string> ListRequiredNames()
+    {
+        HashSet<SchemaShape> visited = [];
+        for (Stack<SchemaShape?> pending = new([this]); pending.TryPop(out var shape); )
+        {
+            if (shape is not null && visited.Add(shape))
+            {
+                List<SchemaShape?> children = [shape.Additional, shape.Items, .. shape.All, .. shape.Branches];
+                children.Concat(shape.Properties.Select(each => each.Shape)).ToList().ForEach(pending.Push);
+            }
+        }
+
+        var groups = visited.SelectMany(each => each.Properties).GroupBy(each => each.Name);
+        return [.. groups.Where(group => group.All(each => each.IsRequired)).Select(group => group.Key)];
+    }
+
+    internal sealed record Property(string Name, byte[] NameUtf8, SchemaShape Shape, bool IsRequired);
+}

@@ -1,0 +1,77 @@
+using Google.Protobuf.Reflection;
+using FieldKind = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Type;
+using Label = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Label;
+
+namespace Barnabas.Client.Protobuf;
+
+/// <summary>Compares a generated message with a registered file. The messages of imported files are not compared. Stateless.</summary>
+internal static class MessageComparison
+{
+    /// <summary>Lists the differences. One is fatal if a reader with the registered file would misread or reject a value.</summary>
+    public static IEnumerable<(string Text, bool IsFatal)> ListDifferences(MessageDescriptor root, FileDescriptorProto file)
+    {
+        HashSet<MessageDescriptor> visited = [root];
+        for (Stack<MessageDescriptor> pending = new(visited); pending.TryPop(out var message); )
+        {
+            if (MessageIndexes.Find(file, message.FullName, []) is not { } registered)
+            {
+                continue;
+            }
+
+            foreach (var field in message.Fields.InFieldNumberOrder())
+            {
+                if (Compare(field, registered.Field.FirstOrDefault(each => each.Number == field.FieldNumber)) is { } difference)
+                {
+                    yield return difference;
+                }
+
+                if (field.FieldType is FieldType.Message or FieldType.Group && visited.Add(field.MessageType))
+                {
+                    pending.Push(field.MessageType);
+                }
+            }
+
+            foreach (var field in registered.Field.Where(each => each.Label == Label.Required))
+            {
+                if (message.FindFieldByNumber(field.Number) is null)
+                {
+                    yield return ($"It requires the field {field.Name}, which {message.FullName} lacks.", true);
+                }
+            }
+        }
+    }
+
+    private static (string Text, bool IsFatal)? Compare(FieldDescriptor field, FieldDescriptorProto? registered)
+    {
+        if (registered is null)
+        {
+            return ($"It lacks the field {field.FullName} with the number {field.FieldNumber}.", false);
+        }
+
+        // A descriptor may name a message or an enum without stating which of them it is.
+        var own = field.ToProto().Type;
+        var other = registered.HasType || own is not (FieldKind.Message or FieldKind.Enum) ? registered.Type : own;
+        if (own != other)
+        {
+            var isReadable = GetEncoding(own) == GetEncoding(other) || IsDelimited(own, other) || IsDelimited(other, own);
+            return ($"Its field {field.FieldNumber} has the type {other}, but {field.FullName} has the type {own}.", !isReadable);
+        }
+
+        return field.IsRepeated && registered.Label != Label.Repeated
+            ? ($"Its field {field.FieldNumber} holds one value, but {field.FullName} is repeated.", false)
+            : null;
+    }
+
+    private static bool IsDelimited(FieldKind bytes, FieldKind other) =>
+        bytes == FieldKind.Bytes && other is FieldKind.String or FieldKind.Message;
+
+    private static FieldKind GetEncoding(FieldKind type) =>
+        type switch
+        {
+            FieldKind.Int32 or FieldKind.Uint32 or FieldKind.Uint64 or FieldKind.Bool or FieldKind.Enum => FieldKind.Int64,
+            FieldKind.Sint32 => FieldKind.Sint64,
+            FieldKind.Sfixed32 => FieldKind.Fixed32,
+            FieldKind.Sfixed64 => FieldKind.Fixed64,
+            _ => type,
+        };
+}

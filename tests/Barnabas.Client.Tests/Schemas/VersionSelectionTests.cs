@@ -1,0 +1,96 @@
+using Barnabas.Client.Avro;
+using Barnabas.Client.JsonSchema;
+using Barnabas.Client.Protobuf;
+using Barnabas.Client.SchemaRegistry;
+using Shop;
+
+namespace Barnabas.Client.Tests.Schemas;
+
+[Collection(RegistryCollection.Name)]
+public sealed class VersionSelectionTests(RegistryBroker broker)
+{
+    private static readonly SchemaSerdeOptions Latest = new() { UseLatestVersion = true };
+
+    private readonly SchemaRegistryClient _registry = broker.Client;
+    private readonly string _subject = broker.CreateName();
+
+    [Fact]
+    public async Task Avro_serde_takes_the_newest_matching_version_or_a_fixed_one()
+    {
+        var first = await RegisterAsync(SchemaFormat.Avro, Purchase.Text);
+        var second = await RegisterAsync(SchemaFormat.Avro, Purchase.Text.Replace("\"default\":1", "\"default\":2"));
+        var third = await RegisterAsync(SchemaFormat.Avro, Purchase.Text.Replace("]}]}", """]},{"name":"N","type":"int","default":0}]}"""));
+
+        Assert.Equal(second, await SelectAsync(Latest));
+        Assert.Equal(first, await SelectAsync(new() { Version = 1 }));
+        Assert.Equal(first, await SelectAsync(new() { SchemaId = first }));
+        await AssertRejectedAsync(new() { Version = 3 }, "Version 3 of");
+        await AssertRejectedAsync(new() { SchemaId = third }, "Version 3 of");
+        await AssertRejectedAsync(new() { SchemaId = await broker.RegisterAvroAsync("\"int\"") }, "No version of");
+        await Assert.ThrowsAsync<SchemaRegistryException>(() => SelectAsync(new() { Version = 4 }));
+        await Assert.ThrowsAsync<ArgumentException>(() => SelectAsync(Latest with { Version = 1 }));
+        await Assert.ThrowsAsync<ArgumentException>(() => SelectAsync(new() { Version = 1, SchemaId = first }));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Latest with { SchemaId = 0 });
+
+        using var http = new HttpClient();
+        (await http.DeleteAsync($"{broker.Url}/subjects/{_subject}/versions/2")).EnsureSuccessStatusCode();
+        Assert.Equal(first, await SelectAsync(Latest));
+        Assert.Equal(second, await SelectAsync(new() { SchemaId = second }));
+
+        async Task<int> SelectAsync(SchemaSerdeOptions options) =>
+            (await _registry.CreateAvroSerdeAsync<Purchase>(_subject, options)).SchemaId;
+
+        async Task AssertRejectedAsync(SchemaSerdeOptions options, string expected) =>
+            Assert.Contains(expected, (await Assert.ThrowsAsync<InvalidOperationException>(() => SelectAsync(options))).Message);
+    }
+
+    [Fact]
+    public async Task Json_serde_skips_versions_that_reject_its_type_or_have_another_format()
+    {
+        await DisableCompatibilityAsync();
+        await _registry.CreateJsonSerdeAsync(_subject, PaymentJson.Default.Payment);
+        var wider = await _registry.CreateJsonSerdeAsync(_subject, PaymentJson.Default.LaterPayment);
+        await _registry.CreateJsonSerdeAsync(_subject, PaymentJson.Default.Cancellation);
+        await RegisterAsync(SchemaFormat.Avro, Purchase.Text);
+
+        Assert.Equal(wider.SchemaId, (await _registry.CreateJsonSerdeAsync(_subject, PaymentJson.Default.Payment, Latest)).SchemaId);
+    }
+
+    [Theory, InlineData("message Other {}"), InlineData("message Item {}"), InlineData("message Item { int32 name = 1; }")]
+    public async Task Protobuf_serde_skips_a_version_without_its_message_or_fields(string later)
+    {
+        await DisableCompatibilityAsync();
+        await RegisterProtobufAsync("message Item { string name = 1; }");
+        var wider = await RegisterProtobufAsync("message Item { string name = 1; int32 count = 2; }");
+        await RegisterProtobufAsync(later);
+
+        Assert.Equal(wider, (await _registry.CreateProtobufSerdeAsync<Item>(_subject, Latest)).SchemaId);
+    }
+
+    [Fact]
+    public async Task Protobuf_serde_warns_about_a_missing_field_and_rejects_a_field_that_would_be_misread()
+    {
+        List<string> warnings = [];
+        using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, OnWarning = warnings.Add });
+        await DisableCompatibilityAsync();
+        await RegisterProtobufAsync("message Sale { message Note { int32 text = 1; } Note note = 1; }");
+        await Assert.ThrowsAsync<InvalidOperationException>(() => registry.CreateProtobufSerdeAsync<Sale>(_subject, Latest));
+
+        var id = await RegisterProtobufAsync("message Sale { message Note { string text = 1; } Note note = 1; }");
+
+        Assert.Equal(id, (await registry.CreateProtobufSerdeAsync<Sale>(_subject, Latest)).SchemaId);
+        Assert.Contains("lacks the field shop.Sale.items", Assert.Single(warnings));
+    }
+
+    private Task<int> RegisterAsync(SchemaFormat format, string text) => _registry.RegisterAsync(_subject, new(format, text));
+
+    private Task<int> RegisterProtobufAsync(string text) =>
+        RegisterAsync(SchemaFormat.Protobuf, $"""syntax = "proto3"; package shop; {text}""");
+
+    private async Task DisableCompatibilityAsync()
+    {
+        using var http = new HttpClient();
+        using var body = new StringContent("""{"compatibility":"NONE"}""", null, "application/json");
+        (await http.PutAsync($"{broker.Url}/config/{_subject}", body)).EnsureSuccessStatusCode();
+    }
+}
