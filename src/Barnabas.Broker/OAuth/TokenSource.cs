@@ -1,8 +1,8 @@
-using System.Net;
 using System.Text;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Protocol.OAuth;
 
 namespace Barnabas.Broker.OAuth;
 
@@ -15,8 +15,6 @@ internal delegate void FetchToken(Action<string?, string?> done);
 /// </summary>
 internal static class TokenSource
 {
-    private const string AssertionType = "urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer";
-
     /// <summary>Returns the function that fetches this node's tokens.</summary>
     public static FetchToken Create(NodeTokenConfig config, IClock clock)
     {
@@ -33,20 +31,9 @@ internal static class TokenSource
         var request = new WebDocumentRequest(endpoint) { TrustedCas = config.Truststore, TimeoutMs = config.TimeoutMs };
         if (config.AssertionFile is not { } file)
         {
-            // Kafka does not URL-encode the scope here, and some configurations rely on that.
-            var scope = config.Scope is null ? "" : $"&scope={config.Scope.Replace(' ', '+')}";
-            request = request with
-            {
-                Form = $"grant_type=client_credentials{scope}",
-                Credentials = $"{config.ClientId}:{config.ClientSecret}",
-            };
-            return done => FetchToken(request, done);
+            return done => FetchToken(request, TokenRequest.WithSecret(config.ClientId, config.ClientSecret, config.Scope), done);
         }
 
-        var otherFields =
-            "&grant_type=client_credentials"
-            + (config.ClientId.Length > 0 ? $"&client_id={config.ClientId}" : "")
-            + (config.Scope is null ? "" : $"&scope={WebUtility.UrlEncode(config.Scope)}");
         return done => FetchFile(new Uri(Path.GetFullPath(file)), (assertion, problem) =>
             {
                 if (assertion is null)
@@ -55,13 +42,7 @@ internal static class TokenSource
                     return;
                 }
 
-                FetchToken(
-                    request with
-                    {
-                        Form = $"client_assertion_type={AssertionType}&client_assertion={assertion}{otherFields}",
-                    },
-                    done
-                );
+                FetchToken(request, TokenRequest.WithAssertion(config.ClientId, assertion, config.Scope), done);
             });
     }
 
@@ -70,15 +51,10 @@ internal static class TokenSource
             done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem)
         );
 
-    private static void FetchToken(WebDocumentRequest request, Action<string?, string?> done) =>
-        WebDocument.Fetch(request, (document, problem) =>
+    private static void FetchToken(WebDocumentRequest request, TokenRequest grant, Action<string?, string?> done) =>
+        WebDocument.Fetch(request with { Form = grant.Form, Credentials = grant.Credentials }, (document, problem) =>
         {
-            var token = document is null ? null : ExtractToken(document);
+            var token = document is null ? null : TokenRequest.ReadToken(document);
             done(token, problem ?? (token is null ? $"the response of {request.Url} contains no token" : null));
         });
-
-    private static string? ExtractToken(byte[] response) =>
-        ((string[])["access_token", "id_token"])
-            .Select(name => WebDocument.GetJsonString(response, name)?.Trim())
-            .FirstOrDefault(token => !string.IsNullOrEmpty(token));
 }
