@@ -180,6 +180,13 @@ public abstract class ClientOptions
     /// <exception cref="ArgumentException">A value is invalid, or a key is unsafe to ignore, such as an unknown security key.</exception>
     public void Set(string key, string value)
     {
+        ComesFromLibrdkafka |= LibrdkafkaOrigin.IsShownByKey(key);
+        Apply(key, value);
+    }
+
+    /// <summary>Sets a key without drawing a conclusion about the origin of the settings.</summary>
+    internal void Apply(string key, string value)
+    {
         if (!Keys.TrySet(this, key, value))
         {
             _unknownKeys.Add(Keys.DescribeUnknown(key));
@@ -189,10 +196,11 @@ public abstract class ClientOptions
     /// <summary>Returns whether <see cref="Set"/> recognizes a configuration key.</summary>
     public bool IsKnownKey(string key) => Keys.Has(key);
 
-    /// <summary>Calls <see cref="Set"/> for each key and value, in order.</summary>
+    /// <summary>Calls <see cref="Set"/> for each key and value, in order. It accepts Confluent's configuration objects.</summary>
     /// <inheritdoc cref="Set" path="/exception"/>
     public void SetAll(IEnumerable<KeyValuePair<string, string>> settings)
     {
+        ComesFromLibrdkafka |= LibrdkafkaOrigin.IsShownByType(settings);
         foreach (var (key, value) in settings)
         {
             Set(key, value);
@@ -221,6 +229,12 @@ public abstract class ClientOptions
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
+    /// <summary>Whether the settings were evidently written for librdkafka or for Confluent's .NET client.</summary>
+    internal bool ComesFromLibrdkafka { get; set; }
+
+    /// <summary>Reports the problems that only one type of client has, when that client is created.</summary>
+    private protected virtual void ReportProblems(Action<string> warn) { }
+
     /// <summary>Sets or clears the warning about a configuration key. Warnings are reported when a client is created.</summary>
     internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
 
@@ -238,8 +252,8 @@ public abstract class ClientOptions
         }
     }
 
-    /// <summary>Reports lost records, on standard error if <see cref="OnWarning"/> is not set.</summary>
-    private void ReportDataLoss(string message)
+    /// <summary>Reports lost or misplaced records, on standard error if <see cref="OnWarning"/> is not set.</summary>
+    private protected void WarnAlways(string message)
     {
         if (OnWarning is null)
         {
@@ -277,6 +291,7 @@ public abstract class ClientOptions
             warn(warning);
         }
 
+        ReportProblems(warn);
         return new ConnectionSettings
         {
             Bootstrap = bootstrap,
@@ -289,10 +304,12 @@ public abstract class ClientOptions
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)),
             MaxMetadataAgeMs = MaxMetadataAgeMs,
             Tls = Security.ToTls(warn),
-            Sasl = Security.ToSasl(),
+
+            // A token request ends before the connection attempt does, so that the error names the token endpoint.
+            Sasl = Security.ToSasl(warn, Math.Max(1, ConnectTimeoutMs / 5 * 4)),
             OnWarning = warn,
             MaxHandshakeDisconnects = MaxHandshakeDisconnects,
-            OnDataLoss = ReportDataLoss,
+            OnDataLoss = WarnAlways,
             HedgeDelayMs = HedgeDelayMs,
             OnInformation = message => Invoke(OnInformation, message),
             AllowsRebootstrap = AllowsRebootstrap,

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography;
+using Barnabas.Client.OAuth;
 using Barnabas.Client.Options;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Sasl;
@@ -22,14 +23,16 @@ public enum SaslMechanism
     /// <summary>SCRAM-SHA-512, which proves knowledge of the password without sending it.</summary>
     ScramSha512,
 
-    /// <summary>OAUTHBEARER, with a token from <see cref="ClientSecurity.TokenProvider"/>.</summary>
+    /// <summary>OAUTHBEARER, with tokens from <see cref="ClientSecurity.OAuth"/> or <see cref="ClientSecurity.TokenProvider"/>.</summary>
     OAuthBearer,
 }
 
 /// <summary>The TLS and SASL settings of a client. Owned by its <see cref="ClientOptions"/>.</summary>
+/// <remarks>An empty file name counts as null.</remarks>
 public sealed class ClientSecurity
 {
-    private const int NonceBytes = 24;
+    private const int NonceBytes = 24,
+        DefaultTokenTimeoutMs = 8000;
 
     // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
 
@@ -93,10 +96,14 @@ public sealed class ClientSecurity
     public bool UseTls { get; set; }
 
     /// <summary>
-    /// The PEM, PKCS#12 or JKS file of trusted certificate authorities (<c>ssl.truststore.location</c>, <c>ssl.ca.location</c>). Null, the
-    /// default, uses the system's trust store.
+    /// The PEM, PKCS#12 or JKS file of trusted certificate authorities (<c>ssl.truststore.location</c>, <c>ssl.ca.location</c>), or a
+    /// directory of PEM files. Null, the default, uses the system's trust store.
     /// </summary>
-    public string? CaFile { get; set; }
+    public string? CaFile
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>The password of a PKCS#12 or JKS <see cref="CaFile"/> (<c>ssl.truststore.password</c>), or null.</summary>
     public string? TruststorePassword { get; set; }
@@ -105,12 +112,20 @@ public sealed class ClientSecurity
     /// The PEM, PKCS#12 or JKS file of the client certificate for mTLS (<c>ssl.keystore.location</c>, <c>ssl.certificate.location</c>), or
     /// null.
     /// </summary>
-    public string? CertificateFile { get; set; }
+    public string? CertificateFile
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The private key file of a PEM certificate (<c>ssl.key.location</c>), or null if <see cref="CertificateFile"/> contains the key.
     /// </summary>
-    public string? KeyFile { get; set; }
+    public string? KeyFile
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The password of the private key (<c>ssl.key.password</c>), or null. It also opens the keystore, unless
@@ -159,6 +174,18 @@ public sealed class ClientSecurity
     /// </summary>
     public Func<string>? TokenProvider { get; set; }
 
+    /// <summary>
+    /// The identity provider and the credentials with which the client requests its tokens for <see cref="SaslMechanism.OAuthBearer"/>.
+    /// Set either these or <see cref="TokenProvider"/>.
+    /// </summary>
+    public OAuthClientCredentials OAuth { get; } = new();
+
+    /// <summary>
+    /// The SASL extensions that are sent with each token (<c>sasl.oauthbearer.extensions</c>, or <c>extension_NAME</c> in
+    /// <c>sasl.jaas.config</c>). A name consists of ASCII letters, and a value of printable ASCII characters. The default is none.
+    /// </summary>
+    public IDictionary<string, string> SaslExtensions { get; } = new Dictionary<string, string>(StringComparer.Ordinal);
+
     /// <summary>Whether <c>security.protocol</c> includes SASL; null when it is not set.</summary>
     internal bool? NeedsSasl { get; set; }
 
@@ -183,7 +210,14 @@ public sealed class ClientSecurity
         return TlsSettings.From(this, warn);
     }
 
-    internal ISaslMechanism? ToSasl() =>
+    internal ISaslMechanism? ToSasl(Action<string>? warn = null, int tokenTimeoutMs = DefaultTokenTimeoutMs)
+    {
+        var mechanism = CreateMechanism(warn, tokenTimeoutMs);
+        BearerSettings.CheckUnused(this, warn);
+        return mechanism;
+    }
+
+    private ISaslMechanism? CreateMechanism(Action<string>? warn, int tokenTimeoutMs) =>
         Sasl switch
         {
             _ when (Sasl != SaslMechanism.None || NeedsSasl != false)
@@ -194,13 +228,7 @@ public sealed class ClientSecurity
             SaslMechanism.Plain => new PlainMechanism(Username, Password),
             SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
             SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
-            SaslMechanism.OAuthBearer => new BearerMechanism(
-                TokenProvider
-                    ?? throw new ArgumentException(
-                        $"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, "
-                            + "or sasl.oauthbearer.token.endpoint.url=file:///…"
-                    )
-            ),
+            SaslMechanism.OAuthBearer => BearerSettings.CreateMechanism(this, tokenTimeoutMs, warn),
             _ => throw new ArgumentException($"unknown SASL mechanism {Sasl}"),
         };
 

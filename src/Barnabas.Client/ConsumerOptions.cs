@@ -161,9 +161,13 @@ public sealed class ConsumerOptions : ClientOptions
 
     /// <summary>
     /// The unique ID of a static member (<c>group.instance.id</c>). A static member keeps its partitions if it restarts within the session
-    /// timeout. The default is null.
+    /// timeout. The default is null, and an empty string counts as null.
     /// </summary>
-    public string? GroupInstanceId { get; set; }
+    public string? GroupInstanceId
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The rebalance protocol (<c>group.protocol</c>). A group can have members of both protocols. The default is
@@ -181,7 +185,11 @@ public sealed class ConsumerOptions : ClientOptions
     /// The assignor of the consumer protocol, <c>uniform</c> or <c>range</c> (<c>group.remote.assignor</c>). Null, the default, lets the
     /// broker choose.
     /// </summary>
-    public string? RemoteAssignor { get; set; }
+    public string? RemoteAssignor
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The time without a heartbeat after which a classic member is removed from its group, in milliseconds (<c>session.timeout.ms</c>). It
@@ -242,7 +250,11 @@ public sealed class ConsumerOptions : ClientOptions
     /// The rack or zone of this consumer (<c>client.rack</c>). It enables fetching from a follower in the same rack, if the brokers allow
     /// that. The default is null.
     /// </summary>
-    public string? Rack { get; set; }
+    public string? Rack
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// How long a broker waits for <see cref="MinFetchBytes"/>, in milliseconds (<c>fetch.max.wait.ms</c>). Must not be negative. The
@@ -458,6 +470,16 @@ public sealed class ConsumerOptions : ClientOptions
             AllowAutoCreateTopics = AllowAutoCreateTopics,
             ExcludeInternalTopics = ExcludeInternalTopics,
         };
+    }
+
+    private protected override void ReportProblems(Action<string> warn)
+    {
+        if (GroupId is "")
+        {
+            warn(
+                $"{nameof(GroupId)} (group.id) is empty, so the consumer cannot join a group; set a name, or null to read without a group"
+            );
+        }
     }
 
     private static Assignor CreateAssignor(GroupAssignor assignor) =>

@@ -25,6 +25,8 @@ public sealed class ProducerOptions : ClientOptions
     private static readonly ClientKeyTable Table = ProducerKeys.CreateTable();
 
     private bool? _enableIdempotence;
+    private KeyHash? _keyHash;
+    private bool _hasWarnedOfMovingKeys;
 
     // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
 
@@ -91,9 +93,13 @@ public sealed class ProducerOptions : ClientOptions
 
     /// <summary>
     /// The ID that enables transactions (<c>transactional.id</c>). It must be unique among running producers: a new producer fences the
-    /// previous one with the same ID, and aborts its open transaction. The default is null.
+    /// previous one with the same ID, and aborts its open transaction. The default is null, and an empty string counts as null.
     /// </summary>
-    public string? TransactionalId { get; set; }
+    public string? TransactionalId
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The time after which the coordinator aborts an open transaction, in milliseconds (<c>transaction.timeout.ms</c>). Must be positive
@@ -137,8 +143,8 @@ public sealed class ProducerOptions : ClientOptions
     public int DisposeTimeoutMs { get; set; } = 10_000;
 
     /// <summary>
-    /// The maximum number of unacknowledged requests per broker (<c>max.in.flight.requests.per.connection</c>). Must be positive, and at
-    /// most 5 with idempotence. The default is 5.
+    /// The maximum number of unacknowledged requests per broker (<c>max.in.flight.requests.per.connection</c>). Must be positive. An
+    /// idempotent producer uses at most 5, and a higher value is rejected if <see cref="EnableIdempotence"/> is set. The default is 5.
     /// </summary>
     public int MaxInFlight { get; set; } = 5;
 
@@ -159,9 +165,22 @@ public sealed class ProducerOptions : ClientOptions
 
     /// <summary>
     /// The hash function that maps keys to partitions (<c>partitioner</c>). The default is <see cref="KeyHash.Murmur2"/>. Use
-    /// <see cref="KeyHash.Crc32"/> to match librdkafka's default.
+    /// <see cref="KeyHash.Crc32"/> to match the default of librdkafka and of Confluent's .NET client. A producer with the settings of those
+    /// clients warns unless this property or <see cref="CustomPartitioner"/> is set.
     /// </summary>
-    public KeyHash KeyHash { get; set; }
+    public KeyHash KeyHash
+    {
+        get => _keyHash ?? KeyHash.Murmur2;
+        set => _keyHash = value;
+    }
+
+    /// <summary>
+    /// Chooses the partition of each record that names none, instead of <see cref="KeyHash"/> and <see cref="KeylessSpread"/>. If it throws
+    /// or returns a partition that does not exist, only that record fails, with a <see cref="BarnabasException"/>. The default is null.
+    /// </summary>
+    /// <remarks>It runs on any thread, also concurrently, and possibly more than once for a record. It must not block or use the producer.
+    /// An action reaches a delayed record only if the same key always yields the same partition.</remarks>
+    public PartitionSelector? CustomPartitioner { get; set; }
 
     /// <summary>
     /// The partitioning of records without a key (<c>partitioner.class</c>). The default is <see cref="KeylessSpread.Sticky"/>.
@@ -265,7 +284,8 @@ public sealed class ProducerOptions : ClientOptions
             );
         }
 
-        if (EnableIdempotence && MaxInFlight > 5)
+        // librdkafka is not idempotent by default, so its settings may allow more requests.
+        if (_enableIdempotence == true && MaxInFlight > 5)
         {
             throw new ArgumentException(
                 $"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, "
@@ -290,13 +310,27 @@ public sealed class ProducerOptions : ClientOptions
             EndTxnTimeoutMs = MaxBlockMs,
             DeliveryTimeoutMs = DeliveryTimeoutMs,
             DisposeTimeoutMs = DisposeTimeoutMs,
-            MaxInFlight = MaxInFlight,
+            MaxInFlight = EnableIdempotence ? Math.Min(MaxInFlight, 5) : MaxInFlight,
             Compression = Compression,
             CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel),
             KeyHash = KeyHash,
+            CustomPartitioner = CustomPartitioner,
             KeylessSpread = KeylessSpread,
             VerifiesScheduleTopics = VerifyScheduleTopics,
         };
+    }
+
+    private protected override void ReportProblems(Action<string> warn)
+    {
+        if (ComesFromLibrdkafka && _keyHash is null && CustomPartitioner is null && !_hasWarnedOfMovingKeys)
+        {
+            _hasWarnedOfMovingKeys = true;
+            WarnAlways(
+                "most keys will move to another partition: these settings are for Confluent's client or librdkafka, which hash keys with "
+                    + "CRC-32, but this producer uses murmur2. To keep each key in its partition, set partitioner=consistent_random "
+                    + "(KeyHash = KeyHash.Crc32). To accept murmur2, set partitioner=murmur2_random"
+            );
+        }
     }
 
     // ConfigurationBinder reads and writes back every property in declaration order, which turns the computed default of EnableIdempotence

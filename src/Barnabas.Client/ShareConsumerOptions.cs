@@ -78,7 +78,11 @@ public sealed class ShareConsumerOptions : ClientOptions
     public bool CheckCrcs { get; set; } = true;
 
     /// <summary>The rack or zone of this consumer (<c>client.rack</c>), for the group's assignor. The default is null.</summary>
-    public string? Rack { get; set; }
+    public string? Rack
+    {
+        get;
+        set => field = ClientSetting.NullIfEmpty(value);
+    }
 
     /// <summary>
     /// The time limit of disposal, in milliseconds. Records in progress get half of it to finish. Must not be negative. The default is

@@ -69,12 +69,20 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
                 values.Key.Name
             )
             select (
+                values.Key.IsOwn,
                 values.Key.Name,
                 Value: values.First().Index < 0 ? values.First().Text : string.Join(',', values.Select(value => value.Text))
             );
-        foreach (var (name, value) in found)
+        foreach (var (isOwn, name, value) in found)
         {
-            OptionsBinder.Set(options, name, value);
+            if (isOwn)
+            {
+                OptionsBinder.Set(options, name, value);
+            }
+            else
+            {
+                OptionsBinder.SetCommon(options, name, value);
+            }
         }
 
         return options;

@@ -85,7 +85,8 @@ internal sealed class ConsoleCommand
     private static SaslMechanism[] GetSignInMechanisms(ClientSecurity security) =>
         security switch
         {
-            { Username.Length: > 0 } or { TokenProvider: not null } or { Sasl: SaslMechanism.None, NeedsSasl: not true } => [],
+            { Username.Length: > 0 } or { TokenProvider: not null } or { OAuth.TokenEndpointUrl: not null } => [],
+            { Sasl: SaslMechanism.None, NeedsSasl: not true } => [],
             { Sasl: SaslMechanism.None } => [SaslMechanism.ScramSha512, SaslMechanism.ScramSha256, SaslMechanism.Plain],
             _ => [security.Sasl],
         };

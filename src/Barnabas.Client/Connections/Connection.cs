@@ -3,6 +3,7 @@ using System.Security.Authentication;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
+using Barnabas.Client.OAuth;
 using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;
@@ -551,6 +552,13 @@ internal sealed class Connection
         error switch
         {
             UnsupportedVersionException => new(ErrorCode.UnsupportedVersion, error.Message, error),
+
+            // An outage of the identity provider is retried like that of a broker.
+            AuthenticationException { InnerException: TokenRequestException { IsTransient: true } } => new(
+                ErrorCode.NetworkException,
+                error.Message,
+                error
+            ),
             AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
             MalformedException => new(ErrorCode.NetworkException, error.Message, error),
             _ when ApiVersions is null && error is IOException => new(

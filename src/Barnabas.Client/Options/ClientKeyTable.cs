@@ -8,6 +8,10 @@ internal sealed class ClientKeyTable
     /// <summary>An unknown key with one of these prefixes is rejected, because ignoring it could silently weaken security.</summary>
     private static readonly string[] SecurityPrefixes = ["ssl.", "sasl.", "security."];
 
+    /// <summary>The prefixes that the property names of Confluent's classes omit.</summary>
+    private static readonly string[] DotNetPrefixes = ["dotnet.producer.", "dotnet.consumer.", "dotnet."];
+
+    private readonly Dictionary<string, string> _byPascalCase = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, Action<ClientOptions, ClientSetting>> _keys = new(StringComparer.Ordinal);
     private readonly HashSet<string> _critical = new(StringComparer.Ordinal),
         _ignored = new(StringComparer.Ordinal);
@@ -23,6 +27,8 @@ internal sealed class ClientKeyTable
         {
             _keys[name] = (options, value) => set((TOptions)options, value);
             _ignored.Remove(name);
+            var prefix = Array.Find(DotNetPrefixes, start => name.StartsWith(start, StringComparison.Ordinal)) ?? "";
+            _byPascalCase[name[prefix.Length..].Replace(".", "", StringComparison.Ordinal)] = name;
             if (isCritical)
             {
                 _critical.Add(name);
@@ -47,19 +53,15 @@ internal sealed class ClientKeyTable
     /// <summary>Adds keys that have no effect, and that cause a warning unless the value matches this client's behavior.</summary>
     /// <param name="names">The names, separated by spaces.</param>
     /// <param name="matchingValues">The values that need no warning.</param>
-    public ClientKeyTable IgnoreWithWarning(string names, params string[] matchingValues)
+    public ClientKeyTable IgnoreWithWarning(string names, params string[] matchingValues) =>
+        IgnoreWithAdvice(names, "in this client", matchingValues);
+
+    /// <summary>The same, with a warning that ends in <paramref name="advice"/>.</summary>
+    public ClientKeyTable IgnoreWithAdvice(string names, string advice, params string[] matchingValues)
     {
         Add<ClientOptions>(names, (options, value) =>
-            options.SetWarning(value.Key, value.IsOneOf(matchingValues) ? null : $"the setting {value.Key} has no effect in this client")
+            options.SetWarning(value.Key, value.IsOneOf(matchingValues) ? null : $"the setting {value.Key} has no effect {advice}")
         );
-        _ignored.UnionWith(names.Split(' '));
-        return this;
-    }
-
-    /// <summary>Adds keys that have no effect, with a warning that ends in <paramref name="advice"/>.</summary>
-    public ClientKeyTable IgnoreWithAdvice(string names, string advice)
-    {
-        Add<ClientOptions>(names, (options, value) => options.SetWarning(value.Key, $"the setting {value.Key} has no effect {advice}"));
         _ignored.UnionWith(names.Split(' '));
         return this;
     }
@@ -76,13 +78,25 @@ internal sealed class ClientKeyTable
             }
         });
 
+    /// <summary>
+    /// Adds SASL keys whose values, other than an empty or a matching one, are rejected if the client uses SASL. The error does not quote
+    /// the value, which may be a secret.
+    /// </summary>
+    public ClientKeyTable RejectWithSasl(string names, string reason, params string[] matchingValues) =>
+        AddSecurity(names, (security, value) =>
+            security.SaslErrors[value.Key] = value.IsOneOf(matchingValues) ? null : $"{value.Key}: {reason}"
+        );
+
+    /// <summary>Returns the key that has this name in Pascal case, ignoring case, or null.</summary>
+    public string? FindKey(string name) => _byPascalCase.GetValueOrDefault(name);
+
     /// <summary>Whether a key is known and not ignored.</summary>
     public bool HasEffect(string key) => _keys.ContainsKey(key) && !_ignored.Contains(key);
 
     /// <summary>Whether a key is known.</summary>
     public bool Has(string key) => _keys.ContainsKey(key);
 
-    /// <summary>Applies a setting. Returns false for an unknown key.</summary>
+    /// <summary>Applies a setting. Returns false for a key that no type of client knows.</summary>
     /// <exception cref="ArgumentException">The value is invalid, or the unknown key appears to affect security or safety.</exception>
     public bool TrySet(ClientOptions options, string key, string value)
     {
@@ -90,6 +104,12 @@ internal sealed class ClientKeyTable
         {
             // The Java client trims every value. The user name and password keys exist only in librdkafka, which trims nothing.
             set(options, new ClientSetting(key, key is "sasl.username" or "sasl.password" ? value : value.Trim()));
+            return true;
+        }
+
+        if (ClientTypes.FindOwner(key) is { } owner)
+        {
+            options.SetWarning(key, $"the setting {key} has no effect on this type of client, because it is a setting of {owner}");
             return true;
         }
 

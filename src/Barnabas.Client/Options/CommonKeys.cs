@@ -9,7 +9,7 @@ internal static class CommonKeys
     /// <summary>Creates a table that contains the common keys.</summary>
     public static ClientKeyTable CreateTable() =>
         SaslKeys
-            .AddTo(TlsKeys.AddTo(new ClientKeyTable()))
+            .AddTo(OAuthKeys.AddTo(TlsKeys.AddTo(new ClientKeyTable())))
             .Add<ClientOptions>("bootstrap.servers metadata.broker.list", (options, value) => options.BootstrapServers = value.Text)
             .Add<ClientOptions>("client.id", (options, value) => options.ClientId = value.Text)
             .Add<ClientOptions>("request.timeout.ms socket.timeout.ms", (options, value) => options.RequestTimeoutMs = value.Int(1))
@@ -31,12 +31,18 @@ internal static class CommonKeys
             .IgnoreWithWarning("socket.keepalive.enable socket.nagle.disable api.version.request", "true")
             .IgnoreWithWarning("client.dns.lookup", "use_all_dns_ips")
             .IgnoreWithWarning("broker.address.family", "any")
-            .IgnoreWithWarning("enable.metrics.push auto.include.jmx.reporter statistics.interval.ms", "false", "0")
+            .IgnoreWithWarning("enable.metrics.push auto.include.jmx.reporter", "false", "0")
             .IgnoreWithWarning("socket.connection.setup.timeout.max.ms metadata.recovery.rebootstrap.trigger.ms metric.reporters debug")
-            .Ignore(
-                "metrics.num.samples metrics.recording.level metrics.sample.window.ms log_level log.connection.close log.queue "
-                    + "log.thread.name api.version.request.timeout.ms api.version.fallback.ms broker.version.fallback"
-            );
+            .IgnoreWithAdvice("statistics.interval.ms", "in this client: read lag and other metrics from the meter Barnabas.Client", "0")
+            .IgnoreWithAdvice("topic.blacklist", "in this client: exclude those topics in the subscription's pattern")
+            .IgnoreWithAdvice("dotnet.cancellation.delay.max.ms", "in this client, where cancellation is immediate")
+            .IgnoreWithWarning(
+                "message.copy.max.bytes receive.message.max.bytes topic.metadata.refresh.fast.interval.ms topic.metadata.refresh.sparse "
+                    + "topic.metadata.propagation.max.ms socket.max.fails broker.address.ttl enable.random.seed "
+                    + "internal.termination.signal plugin.library.paths builtin.features log.connection.close log.queue log.thread.name "
+                    + "api.version.request.timeout.ms api.version.fallback.ms broker.version.fallback"
+            )
+            .Ignore("metrics.num.samples metrics.recording.level metrics.sample.window.ms log_level");
 
     private static int ParseIdleMs(ClientSetting value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
 

@@ -54,31 +54,36 @@ internal static class ConsumerKeys
                 isCritical: true
             )
             .Add<ConsumerOptions>("offset.store.method", (_, value) => value.OneOf(("broker", 0)))
-            .Add<ConsumerOptions>("group.protocol.type", (_, value) => value.OneOf(("consumer", 0)))
-            // Deserializers are constructor arguments, and the other keys tune queues and events that only librdkafka has.
-            .Ignore(
-                "key.deserializer value.deserializer enable.partition.eof queued.min.messages fetch.error.backoff.ms "
-                    + "fetch.queue.backoff.ms coordinator.query.interval.ms consume.callback.max.messages dotnet.cancellation.delay.max.ms"
-            );
+            .Add<ConsumerOptions>("group.protocol.type", (_, value) => value.OneOf(("consumer", 0), ("", 0)))
+            .IgnoreWithAdvice("enable.partition.eof", "in this client: set ConsumerOptions.OnPartitionEnd instead", "false")
+            .IgnoreWithAdvice("queued.min.messages", "in this client: set queued.max.messages.kbytes instead")
+            .IgnoreWithWarning("dotnet.consumer.consume.result.fields", "all")
+            .IgnoreWithWarning("fetch.error.backoff.ms fetch.queue.backoff.ms coordinator.query.interval.ms consume.callback.max.messages")
+            // Deserializers are constructor arguments.
+            .Ignore("key.deserializer value.deserializer");
 
-    /// <summary>Parses a list of librdkafka assignor names or Java class names.</summary>
+    /// <summary>Parses a list of librdkafka assignor names or Java class names. An empty list selects the default.</summary>
     private static void SetAssignors(ConsumerOptions options, ClientSetting value) =>
-        options.Assignors = [
-            .. value
-                .Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                .Select(name =>
-                    (value with { Text = name }).OneOf(
-                        ("range", GroupAssignor.Range),
-                        ("roundrobin", GroupAssignor.RoundRobin),
-                        ("sticky", GroupAssignor.Sticky),
-                        ("cooperative-sticky", GroupAssignor.CooperativeSticky),
-                        (JavaPackage + "RangeAssignor", GroupAssignor.Range),
-                        (JavaPackage + "RoundRobinAssignor", GroupAssignor.RoundRobin),
-                        (JavaPackage + "StickyAssignor", GroupAssignor.Sticky),
-                        (JavaPackage + "CooperativeStickyAssignor", GroupAssignor.CooperativeSticky)
-                    )
-                ),
-        ];
+        options.Assignors =
+            value.Text.Length == 0
+                ? new ConsumerOptions().Assignors
+                :
+                [
+                    .. value
+                        .Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                        .Select(name =>
+                            (value with { Text = name }).OneOf(
+                                ("range", GroupAssignor.Range),
+                                ("roundrobin", GroupAssignor.RoundRobin),
+                                ("sticky", GroupAssignor.Sticky),
+                                ("cooperative-sticky", GroupAssignor.CooperativeSticky),
+                                (JavaPackage + "RangeAssignor", GroupAssignor.Range),
+                                (JavaPackage + "RoundRobinAssignor", GroupAssignor.RoundRobin),
+                                (JavaPackage + "StickyAssignor", GroupAssignor.Sticky),
+                                (JavaPackage + "CooperativeStickyAssignor", GroupAssignor.CooperativeSticky)
+                            )
+                        ),
+                ];
 
     private static void SetReset(ConsumerOptions options, ClientSetting value)
     {

@@ -49,7 +49,7 @@ internal static class ProducerKeys
                     ("zstd", CompressionType.Zstd)
                 )
             )
-            .Add<ProducerOptions>("compression.level", (options, value) => options.CompressionLevel = value.Int(int.MinValue))
+            .Add<ProducerOptions>("compression.level", SetCompressionLevel)
             .Add<ProducerOptions>("compression.gzip.level", (options, value) =>
                 options.CodecLevels[CompressionType.Gzip] = value.Int(int.MinValue)
             )
@@ -62,9 +62,7 @@ internal static class ProducerKeys
             .Add<ProducerOptions>("retries message.send.max.retries", (options, value) => options.MaxRetries = value.Int(0))
             .Add<ProducerOptions>("max.request.size message.max.bytes", (options, value) => options.MaxRequestBytes = value.Int(1))
             .Add<ProducerOptions>("partitioner partitioner.class", SetPartitioner)
-            .Add<ProducerOptions>("partitioner.ignore.keys", (options, value) =>
-                options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash
-            )
+            .Add<ProducerOptions>("partitioner.ignore.keys", SetIgnoreKeys)
             .Reject("enable.gapless.guarantee", "this producer continues after a failed record; use a transaction to avoid gaps", "false")
             .Reject("transaction.two.phase.commit.enable", "this producer has no two-phase commit; remove the key", "false")
             .IgnoreWithWarning(
@@ -73,26 +71,46 @@ internal static class ProducerKeys
             )
             .IgnoreWithWarning("partitioner.adaptive.partitioning.enable", "true")
             .IgnoreWithWarning("partitioner.availability.timeout.ms", "0")
-            .IgnoreWithWarning(
-                "batch.num.messages queue.buffering.max.messages queue.buffering.backpressure.threshold "
-                    + "sticky.partitioning.linger.ms metadata.max.idle.ms"
-            )
-            .Ignore(
-                "delivery.report.only.error dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports "
-                    + "dotnet.producer.delivery.report.fields"
-            );
+            .IgnoreWithAdvice("batch.num.messages", "in this client: set batch.size instead")
+            .IgnoreWithAdvice("queue.buffering.max.messages", "in this client: set queue.buffering.max.kbytes instead")
+            .IgnoreWithWarning("queue.buffering.backpressure.threshold sticky.partitioning.linger.ms metadata.max.idle.ms")
+            .IgnoreWithWarning("dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports", "true")
+            .IgnoreWithWarning("dotnet.producer.delivery.report.fields")
+            .IgnoreWithWarning("delivery.report.only.error", "false");
 
     private static void SetAcks(ProducerOptions options, ClientSetting value) =>
         options.Acks = value.OneOf(("all", Acks.All), ("-1", Acks.All), ("1", Acks.Leader), ("0", Acks.None));
 
-    private static void SetPartitioner(ProducerOptions options, ClientSetting value) =>
+    /// <summary>In librdkafka, -1 selects the default level of any codec.</summary>
+    private static void SetCompressionLevel(ProducerOptions options, ClientSetting value) =>
+        options.CompressionLevel = value.Int(int.MinValue) is not -1 and var level ? level : CompressionLevels.Default;
+
+    private static void SetIgnoreKeys(ProducerOptions options, ClientSetting value)
+    {
+        if (value.Bool())
+        {
+            options.KeyHash = KeyHash.None;
+        }
+    }
+
+    private static void SetPartitioner(ProducerOptions options, ClientSetting value)
+    {
+        if (value.Text.Length == 0)
+        {
+            return;
+        }
+
         (options.KeyHash, options.KeylessSpread) = value.OneOf(
-            ("", (options.KeyHash, options.KeylessSpread)),
-            ("org.apache.kafka.clients.producer.UniformStickyPartitioner", (KeyHash.None, KeylessSpread.Sticky)),
-            ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),
-            ("murmur2_random", (KeyHash.Murmur2, KeylessSpread.Sticky)),
             ("random", (KeyHash.None, KeylessSpread.Sticky)),
+            ("consistent", (KeyHash.Crc32, KeylessSpread.SinglePartition)),
+            ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),
+            ("murmur2", (KeyHash.Murmur2, KeylessSpread.SinglePartition)),
+            ("murmur2_random", (KeyHash.Murmur2, KeylessSpread.Sticky)),
+            ("fnv1a", (KeyHash.Fnv1a, KeylessSpread.SinglePartition)),
+            ("fnv1a_random", (KeyHash.Fnv1a, KeylessSpread.Sticky)),
+            ("org.apache.kafka.clients.producer.UniformStickyPartitioner", (KeyHash.None, KeylessSpread.Sticky)),
             ("org.apache.kafka.clients.producer.internals.DefaultPartitioner", (KeyHash.Murmur2, KeylessSpread.Sticky)),
             ("org.apache.kafka.clients.producer.RoundRobinPartitioner", (KeyHash.None, KeylessSpread.RoundRobin))
         );
+    }
 }

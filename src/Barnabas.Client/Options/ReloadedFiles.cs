@@ -73,6 +73,11 @@ internal sealed class ReloadedFiles<T>
             return _contents[index];
         }
 
+        if (Directory.Exists(path))
+        {
+            return CaDirectory.Read(path);
+        }
+
         // On Windows, a stricter sharing mode would make a concurrent renewal fail.
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         using var bytes = new MemoryStream();

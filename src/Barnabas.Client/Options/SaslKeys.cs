@@ -8,7 +8,8 @@ namespace Barnabas.Client.Options;
 /// </summary>
 internal static class SaslKeys
 {
-    private const string BearerPackage = "org.apache.kafka.common.security.oauthbearer.";
+    private const string BearerPackage = "org.apache.kafka.common.security.oauthbearer.",
+        NoKerberos = "in this client, which rejects GSSAPI (Kerberos)";
 
     public static ClientKeyTable AddTo(ClientKeyTable table) =>
         table
@@ -17,25 +18,24 @@ internal static class SaslKeys
             .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
             .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
             .AddSecurity("sasl.jaas.config", SetJaas)
-            .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = CreateTokenFileReader(value))
             .AddSecurity(
                 "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class "
                     + "sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class",
                 SetJavaClass
             )
             // Settings of unsupported mechanisms, and broker keys. Ignoring them does not weaken the supported mechanisms.
-            .Ignore(
-                "sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin "
-                    + "sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal "
-                    + "sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules"
-            )
+            .Ignore("sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal.to.local.rules")
+            .IgnoreWithAdvice("sasl.kerberos.service.name", NoKerberos, "kafka")
+            .IgnoreWithAdvice("sasl.kerberos.kinit.cmd", NoKerberos, "/usr/bin/kinit")
+            .IgnoreWithAdvice("sasl.kerberos.min.time.before.relogin", NoKerberos, "60000")
+            .IgnoreWithAdvice("sasl.kerberos.principal sasl.kerberos.keytab", NoKerberos)
             .IgnoreWithWarning(
                 "sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds "
                     + "sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
                     + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name "
                     + "sasl.oauthbearer.sub.claim.name sasl.oauthbearer.clock.skew.seconds "
                     + "sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
-                    + "sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
+                    + "sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
                     + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
                     + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol"
             );
@@ -75,16 +75,18 @@ internal static class SaslKeys
         }
     }
 
-    /// <summary>Accepts only Kafka's built-in OAUTHBEARER classes, whose behavior this client provides with a token file.</summary>
+    /// <summary>Accepts only Kafka's built-in OAUTHBEARER classes, whose behavior this client provides itself.</summary>
     private static void SetJavaClass(ClientSecurity security, ClientSetting value) =>
         security.SaslErrors[value.Key] =
-            value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
-                ? null
-                : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file";
+            value.Text == $"{BearerPackage}JwtBearerJwtRetriever"
+                ? $"{value.Key}: only the client_credentials grant is supported; remove the key, and set Security.TokenProvider"
+            : value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal) ? null
+            : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER";
 
     private static void SetJaas(ClientSecurity security, ClientSetting value)
     {
         security.SaslErrors[value.Key] = null;
+        security.OAuth.JaasOptions = new Dictionary<string, string>(StringComparer.Ordinal);
         if (value.Text.Length == 0)
         {
             return;
@@ -112,17 +114,9 @@ internal static class SaslKeys
             security.SaslErrors[value.Key] =
                 $"{value.Key}: no username is set; only the login modules for PLAIN, SCRAM and OAUTHBEARER are supported";
         }
-        else if (entry.Options.Keys.FirstOrDefault(option => option.StartsWith("extension_", StringComparison.Ordinal)) is { } extension)
+        else
         {
-            security.SaslErrors[value.Key] = $"{value.Key}: SASL extensions such as {extension} are not supported";
+            security.OAuth.JaasOptions = entry.Options;
         }
     }
-
-    /// <summary>The file is read for each authentication, because another process renews the token.</summary>
-    private static Func<string> CreateTokenFileReader(ClientSetting value) =>
-        Uri.TryCreate(value.Text, UriKind.Absolute, out var uri) && uri.IsFile
-            ? () => File.ReadAllText(uri.LocalPath).Trim()
-            : throw new ArgumentException(
-                $"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…"
-            );
 }

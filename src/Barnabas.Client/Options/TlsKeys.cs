@@ -6,11 +6,13 @@ namespace Barnabas.Client.Options;
 /// <summary>The <c>ssl.*</c> keys of the Java client and of librdkafka. Stateless.</summary>
 internal static class TlsKeys
 {
-    private const string NoJavaClasses = "this client uses the TLS implementation of .NET; remove the key";
+    private const string NoJavaClasses = "this client uses the TLS implementation of .NET; remove the key",
+        NoOpenSslModules = "this client loads no OpenSSL modules; supply a client certificate in Security.ConfigureTls";
 
     public static ClientKeyTable AddTo(ClientKeyTable table) =>
         table
-            .AddSecurity("ssl.ca.location ssl.truststore.location", (security, value) => security.CaFile = value.Text)
+            .AddSecurity("ssl.ca.location", (security, value) => security.CaFile = value.CaLocation())
+            .AddSecurity("ssl.truststore.location", (security, value) => security.CaFile = value.Text)
             .AddSecurity("ssl.ca.pem ssl.truststore.certificates", (security, value) => security.Tls.CaPem = value.Text)
             .AddSecurity("ssl.truststore.password", (security, value) => security.TruststorePassword = value.Text)
             .AddSecurity("ssl.certificate.location ssl.keystore.location", (security, value) => security.CertificateFile = value.Text)
@@ -50,6 +52,12 @@ internal static class TlsKeys
                 "X.509"
             )
             .Reject("security.providers", NoJavaClasses)
+            .Reject("ssl.curves.list ssl.sigalgs.list", "restrict the algorithms in the operating system's TLS policy")
+            .Reject("ssl.crl.location", "enable revocation checks in Security.ConfigureTls")
+            .Reject("ssl.ca.certificate.stores", "export the certificates, and set ssl.ca.location", "Root")
+            .Reject("ssl.providers", NoOpenSslModules, "default")
+            .Reject("ssl.engine.location", NoOpenSslModules)
+            .Reject("ssl.engine.id", NoOpenSslModules, "dynamic")
             .IgnoreWithWarning("ssl.secure.random.implementation")
             // Broker keys, which appear in files that were copied from server.properties.
             .IgnoreWithWarning(

@@ -18,6 +18,9 @@ public enum KeyHash
 
     /// <summary>Keys are ignored (<c>partitioner.ignore.keys=true</c>), and all records are spread like those without a key.</summary>
     None,
+
+    /// <summary>32-bit FNV-1a, as in librdkafka's <c>fnv1a_random</c>. An empty key is hashed like any other.</summary>
+    Fnv1a,
 }
 
 /// <summary>Maps keys to partitions. Stateless.</summary>
@@ -29,6 +32,18 @@ internal static class KeyPartitioner
         {
             KeyHash.Murmur2 when key.HasValue => (int)((Murmur2.Hash(key.Span) & int.MaxValue) % (uint)partitions),
             KeyHash.Crc32 when key.Length > 0 => (int)(Crc32.HashToUInt32(key.Span) % (uint)partitions),
+            KeyHash.Fnv1a when key.HasValue => (int)(Math.Abs((long)HashFnv1a(key.Span)) % partitions),
             _ => -1,
         };
+
+    private static int HashFnv1a(ReadOnlySpan<byte> key)
+    {
+        var hash = 2166136261;
+        foreach (var each in key)
+        {
+            hash = unchecked((hash ^ each) * 16777619);
+        }
+
+        return unchecked((int)hash);
+    }
 }

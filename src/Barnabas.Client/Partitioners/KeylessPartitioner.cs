@@ -11,6 +11,12 @@ public enum KeylessSpread
 
     /// <summary>Sends each record to the next partition in turn.</summary>
     RoundRobin,
+
+    /// <summary>
+    /// Sends all of them to the partition of the empty key, as librdkafka's <c>consistent</c>, <c>murmur2</c> and <c>fnv1a</c> do. With
+    /// <see cref="KeyHash.None"/>, it is the same as <see cref="Sticky"/>.
+    /// </summary>
+    SinglePartition,
 }
 
 /// <summary>

@@ -82,7 +82,12 @@ internal sealed class ProducerCore : IAsyncDisposable
                 && (!record.NeedsScheduleTopic || ScheduleTopics.Contains(topic))
             )
             {
-                var queue = partition < 0 ? queues.Choose(record) : queues.Partitions[partition];
+                CallFailure? failure = null;
+                if ((partition < 0 ? queues.Choose(record, out failure) : queues.Partitions[partition]) is not { } queue)
+                {
+                    return Fail(failure!, span);
+                }
+
                 if (queue.TryAppend(record, isAdmitted: false, out var results, out var index))
                 {
                     return results.GetTask(index, span);
@@ -162,6 +167,18 @@ internal sealed class ProducerCore : IAsyncDisposable
         }
 
         _sender.Unobserved.ThrowIfAny();
+    }
+
+    /// <summary>Fails a record in the same way as one that had waited for metadata: through its task, and with its transaction.</summary>
+    private ValueTask<RecordPlace> Fail(CallFailure failure, SendSpan? span)
+    {
+        var results = new BatchResults(_sender.Unobserved);
+        _core.Run(() =>
+        {
+            _sender.Transactions?.Fail(failure);
+            results.Complete(0, 1, -1, failure);
+        });
+        return results.GetTask(0, span);
     }
 
     private Task FlushAll()

@@ -60,5 +60,7 @@ internal sealed record ProducerSettings
 
     public KeyHash KeyHash { get; init; }
 
+    public PartitionSelector? CustomPartitioner { get; init; }
+
     public KeylessSpread KeylessSpread { get; init; }
 }

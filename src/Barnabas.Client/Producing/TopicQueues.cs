@@ -1,4 +1,3 @@
-using System.Text;
 using Barnabas.Base.Seams;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Partitioners;
@@ -10,7 +9,7 @@ internal sealed class TopicQueues
 {
     private readonly Lock _lock = new();
     private readonly BatchSender _sender;
-    private readonly KeyHash _keyHash;
+    private readonly RecordPartitioner _partitioner;
     private readonly KeylessPartitioner _keyless;
     private long[] _queuedBytes = [],
         _choosableBytes = [];
@@ -20,7 +19,7 @@ internal sealed class TopicQueues
     {
         Name = name;
         _sender = sender;
-        _keyHash = settings.KeyHash;
+        _partitioner = new RecordPartitioner(name, settings);
         _keyless = new KeylessPartitioner(
             settings.KeylessSpread,
             settings.BatchBytes,
@@ -69,16 +68,17 @@ internal sealed class TopicQueues
     }
 
     /// <summary>Chooses a partition by the record's key, by its ID, or by the strategy for records that have neither.</summary>
-    public PartitionQueue Choose(in SerializedRecord record)
+    /// <returns>The partition's queue, or null if the application's partitioner has failed.</returns>
+    public PartitionQueue? Choose(in SerializedRecord record, out CallFailure? failure)
     {
         var partitions = Partitions;
-        var chosen = KeyPartitioner.GetPartition(record.Key, _keyHash, partitions.Length);
-        if (chosen < 0 && record.Id is { } id)
+        var chosen = _partitioner.Choose(record, partitions.Length, out failure);
+        if (failure is not null)
         {
-            // A later action must reach the same partition. The ID is hashed like a key, because a key can be the same name.
-            chosen = ChooseById(id, partitions.Length);
+            return null;
         }
-        else if (chosen < 0)
+
+        if (chosen < 0)
         {
             lock (_lock)
             {
@@ -101,13 +101,5 @@ internal sealed class TopicQueues
                 _choosableBytes[partition] = _queuedBytes[partition];
             }
         }
-    }
-
-    private int ChooseById(string id, int partitions)
-    {
-        var length = Encoding.UTF8.GetByteCount(id);
-        var bytes = length <= 256 ? stackalloc byte[length] : new byte[length];
-        Encoding.UTF8.GetBytes(id, bytes);
-        return KeyPartitioner.GetPartition((ReadOnlySpan<byte>)bytes, _keyHash == KeyHash.None ? KeyHash.Murmur2 : _keyHash, partitions);
     }
 }

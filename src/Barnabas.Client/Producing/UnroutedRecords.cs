@@ -183,7 +183,13 @@ internal sealed class UnroutedRecords
         foreach (var record in records.Where(record => record.Partition < queues.Partitions.Length))
         {
             var bytes = record.Bytes;
-            var queue = record.Partition < 0 ? queues.Choose(bytes) : queues.Partitions[record.Partition];
+            CallFailure? failure = null;
+            if ((record.Partition < 0 ? queues.Choose(bytes, out failure) : queues.Partitions[record.Partition]) is not { } queue)
+            {
+                Fail(record, failure!);
+                continue;
+            }
+
             _sender.Memory.Release(record.SizeBytes);
             Check.That(queue.TryAppend(bytes, isAdmitted: true, out var results, out var index));
             record.Results.Partition = queue;

@@ -39,6 +39,9 @@ internal sealed class RegistryTransport(
     /// </summary>
     public RegistryCheck? Check { get; set; }
 
+    /// <summary>Further headers of every request.</summary>
+    public KeyValuePair<string, string>[] Headers { get; init; } = [];
+
     /// <summary>Parses URLs that are separated by commas. An error never quotes them, because they may contain a password.</summary>
     public static Uri[] ParseUrls(string text, string origin) =>
         text.Contains('@', StringComparison.Ordinal)
@@ -102,6 +105,11 @@ internal sealed class RegistryTransport(
     {
         var request = new HttpRequestMessage(method, urls[index].AbsoluteUri + path);
         request.Headers.Authorization = authorize();
+        foreach (var (name, value) in Headers)
+        {
+            request.Headers.Add(name, value);
+        }
+
         request.Headers.Accept.ParseAdd($"{MediaType}, application/json");
         return request;
     }

@@ -52,7 +52,7 @@ internal static class KafkaSettings
             var value = settings[name] = values.Find(key) ?? "";
             values.Convert(key, () =>
             {
-                options.Set(name, value);
+                options.Apply(name, value);
                 return true;
             });
         }

@@ -85,6 +85,9 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
     {
         options.ClientId = GroupId;
         configure(options);
+
+        // A connector replaces no librdkafka producer, so the advice to keep that partitioner would be wrong.
+        options.ComesFromLibrdkafka = false;
         options.OnWarning ??= _ => { };
         return options;
     }

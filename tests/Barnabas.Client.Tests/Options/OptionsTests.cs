@@ -243,16 +243,6 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void Http_token_endpoint_is_rejected_with_the_supported_alternative() =>
-        Assert.Contains(
-            "file:///",
-            Assert
-                .Throws<ArgumentException>(() => CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token")))
-                .Message,
-            StringComparison.Ordinal
-        );
-
-    [Fact]
     public void SASL_without_a_mechanism_is_rejected() =>
         Assert.Throws<ArgumentException>(() =>
             CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings()

@@ -6,6 +6,7 @@ using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Schemas;
+using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.App.Commands.Schemas;
 
@@ -44,10 +45,7 @@ internal static class RegistryConnection
     }
 
     /// <summary>Returns the header with a client's SASL credentials, or null if it has none.</summary>
-    public static AuthenticationHeaderValue? Authorize(ClientSecurity security) =>
-        security.ToSasl() is null ? null
-        : security.Sasl == SaslMechanism.OAuthBearer ? CreateBearer(security.TokenProvider!().Trim())
-        : CreateBasic($"{security.Username}:{security.Password}");
+    public static AuthenticationHeaderValue? Authorize(ClientSecurity security) => Authorize(security, security.ToSasl());
 
     public static Func<AuthenticationHeaderValue?> ChooseCredentials(string? userInfo, ClientSecurity security, Uri[] urls)
     {
@@ -58,7 +56,7 @@ internal static class RegistryConnection
                 : throw new ArgumentException($"{ClientSettings.RegistryUserKey}: expected USER:PASSWORD");
         }
 
-        if (security.ToSasl() is null)
+        if (security.ToSasl() is not { } mechanism)
         {
             return () => null;
         }
@@ -69,8 +67,16 @@ internal static class RegistryConnection
             return () => null;
         }
 
-        return () => Authorize(security);
+        return () => Authorize(security, mechanism);
     }
+
+    private static AuthenticationHeaderValue? Authorize(ClientSecurity security, ISaslMechanism? mechanism) =>
+        mechanism switch
+        {
+            null => null,
+            BearerMechanism bearer => CreateBearer(bearer.TokenProvider().Trim()),
+            _ => CreateBasic($"{security.Username}:{security.Password}"),
+        };
 
     private static bool IsLocal(BrokerAddress broker) =>
         broker.Host == "localhost" || (IPAddress.TryParse(broker.Host, out var address) && IPAddress.IsLoopback(address));
