@@ -11,7 +11,7 @@ internal sealed class ClusterConfiguration(IEnumerable<KeyValuePair<string, stri
 
     // The prefixes are compared without separators, so that they match Kafka keys and property names.
     private static readonly string[] AddressPrefixes = ["bootstrapservers", "metadatabrokerlist"],
-        SecurityPrefixes = ["security", "sasl", "ssl", "enablessl", "enablesasl"];
+        SecurityPrefixes = ["security", "sasl", "ssl", "enablessl", "enablesasl", "httpsca"];
 
     /// <summary>All settings.</summary>
     public HostedClientSettings Settings { get; } = new(settings);

@@ -74,7 +74,9 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
         UpdateHold(backlog);
     }
 
-    /// <summary>Returns the next data of a parked run. Returns null while the run is throttled, or the read loop has earlier data.</summary>
+    /// <summary>
+    /// Returns the next data of a parked run. Returns null while the run is throttled, or the read loop has earlier data.
+    /// </summary>
     public CompletedFetch? Take(PartitionRun run)
     {
         if (run.IsThrottled || _runs.GetValueOrDefault(run) is not { IsTaken: false } backlog)

@@ -4,7 +4,7 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>
 /// Reports the topics that a hosted consumer cannot write, before the first record fails. It runs in the background from the start until
-/// all topics are writable. Started and disposed by the hosted consumer; any thread may read the problems.
+/// every topic is writable or missing. Started and disposed by the hosted consumer; any thread may read the problems.
 /// </summary>
 internal sealed class ForwardingCheck(ForwardingProducers producers, ForwardingTarget[] targets, HandlingOptions options, ILogger logger)
     : IAsyncDisposable
@@ -46,7 +46,13 @@ internal sealed class ForwardingCheck(ForwardingProducers producers, ForwardingT
             foreach (var (target, probe) in targets.Zip(probes).Where(each => each.Second.Problem is not null))
             {
                 var topic = target.Topic ?? "its schedule topics";
-                problems.Add($"the consumer {group} cannot write to {topic}: {probe.Problem}");
+
+                // The broker may create a missing topic at its first record, so only the log mentions that topic.
+                if (probe.Access != TopicAccess.Missing)
+                {
+                    problems.Add($"the consumer {group} cannot write to {topic}: {probe.Problem}");
+                }
+
                 if (logged.Add((target, probe.Access)))
                 {
                     Log.CannotForward(logger, group, topic, probe.Problem!);

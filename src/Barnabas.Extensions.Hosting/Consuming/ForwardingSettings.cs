@@ -148,7 +148,11 @@ internal sealed record ForwardingSettings(
         var common = configuration.Settings.CreateProducerOptions(NullLogger.Instance);
         var (mine, theirs) = (common.Security, consumer.Security);
         var isOtherPrincipal =
-            (HasSaslSecret(mine) && (mine.Sasl, mine.Username, mine.TokenProvider) != (theirs.Sasl, theirs.Username, theirs.TokenProvider))
+            (
+                HasSaslSecret(mine)
+                && (mine.Sasl, mine.Username, mine.TokenProvider, mine.OAuth.ClientId)
+                    != (theirs.Sasl, theirs.Username, theirs.TokenProvider, theirs.OAuth.ClientId)
+            )
             || (
                 HasCertificate(mine)
                 && (mine.CertificateFile, mine.Tls.CertificatePem, mine.ConfigureTls)

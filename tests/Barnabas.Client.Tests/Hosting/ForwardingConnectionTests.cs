@@ -179,7 +179,7 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
         await AssertForwardedAsync(await StartAsync(_port, _ => { }, ("Producer:Acks", "None"), ("Producer:MaxInFlight", "10")), _port);
 
     [Fact]
-    public async Task Missing_and_denied_topics_degrade_the_health_before_any_failure_until_they_are_repaired()
+    public async Task Missing_topic_is_logged_and_denied_topic_degrades_the_health_before_any_failure()
     {
         var missing = _dead + ".missing";
         await broker.Admin.Acls.AddAsync([new Acl(AclResource.Topic, _dead, "User:me", AclOperation.Read)]);
@@ -190,15 +190,15 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
         });
 
         var description = await HostLog.WaitForHealthAsync(host, HealthStatus.Degraded);
-        Assert.Contains($"cannot write to {missing}: the topic does not exist", description);
+        Assert.DoesNotContain(missing, description);
         Assert.Contains($"cannot write to {_dead}: the principal lacks the Write permission", description);
         Assert.DoesNotContain(missing, (await broker.Admin.Topics.ListAsync()).Select(topic => topic.Name));
 
-        BrokersFixture.CreateTopic(_port, missing);
         await broker.Admin.Acls.AddAsync([new Acl(AclResource.Topic, _dead, "User:me", AclOperation.Write)]);
         await HostLog.WaitForHealthAsync(host, HealthStatus.Healthy);
         await Hosts.StopAsync(host);
         Assert.Equal(2, _log.Count(line => line.Contains("cannot write to")));
+        Assert.Equal(1, _log.Count(line => line.Contains($"cannot write to {missing}: the topic does not exist")));
     }
 
     [Fact]

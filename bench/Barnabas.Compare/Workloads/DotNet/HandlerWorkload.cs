@@ -2,7 +2,9 @@ using Barnabas.Client;
 
 namespace Barnabas.Compare.Workloads.DotNet;
 
-/// <summary>Measures how well a consumer keeps 16 handlers of 10 ms busy with a backlog of 16 partitions. Owned by the main thread.</summary>
+/// <summary>
+/// Measures how well a consumer keeps 16 handlers of 10 ms busy with a backlog of 16 partitions. Owned by the main thread.
+/// </summary>
 /// <param name="name">The name.</param>
 /// <param name="title">The title.</param>
 /// <param name="hasOneKey">Whether each partition has one key, rather than a different key for each record.</param>

@@ -5,7 +5,9 @@ using Barnabas.Client.Telemetry;
 
 namespace Barnabas.Client.Consuming.Handling;
 
-/// <summary>Passes the records of a read loop to a scheduler, and runs the handlers that it starts. Owned by the task that runs it.</summary>
+/// <summary>
+/// Passes the records of a read loop to a scheduler, and runs the handlers that it starts. Owned by the task that runs it.
+/// </summary>
 internal sealed class RecordDispatcher<TKey, TValue>(
     ConsumerCore core,
     HandlerScheduler scheduler,

@@ -52,7 +52,9 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     /// <summary>Whether the run has been invalidated.</summary>
     public bool IsInvalid => _state == RunState.Invalid;
 
-    /// <summary>Whether the handlers have enough queued records of this run, so that the read loop skips it. Set by their scheduler.</summary>
+    /// <summary>
+    /// Whether the handlers have enough queued records of this run, so that the read loop skips it. Set by their scheduler.
+    /// </summary>
     public bool IsThrottled
     {
         get => _isThrottled;

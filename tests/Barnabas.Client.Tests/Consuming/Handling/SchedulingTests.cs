@@ -6,7 +6,9 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Handling;
 
-/// <summary>Tests the order of handlers, and that partitions do not delay each other. The simulator's model covers the combinations.</summary>
+/// <summary>
+/// Tests the order of handlers, and that partitions do not delay each other. The simulator's model covers the combinations.
+/// </summary>
 [Collection(BrokersCollection.Name)]
 public sealed class SchedulingTests(BrokersFixture brokers)
 {
