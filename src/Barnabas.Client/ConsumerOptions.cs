@@ -308,8 +308,9 @@ public sealed class ConsumerOptions : ClientOptions
     public HandlerOrder HandlerOrder { get; set; }
 
     /// <summary>
-    /// Called when the consumer has processed a partition up to its end, with the offset of the next record. It is also called for an
-    /// empty partition, and again whenever the consumer has caught up with new records. The default is null.
+    /// Called when the consumer has processed a partition up to its end, with the offset of the next record. That is an end which a fetch
+    /// has reached; later records may have arrived since. It is also called for an empty partition, after a seek or a rebalance, and for
+    /// each later end. The default is null.
     /// </summary>
     /// <remarks>Calls run on the thread pool, one at a time, while reading continues. An exception is reported as a warning.</remarks>
     public Action<TopicPartition, long>? OnPartitionEnd { get; set; }

@@ -125,9 +125,9 @@ public sealed class HandlingOptions
 
     /// <summary>
     /// How long a stopping consumer continues with queued records that precede a started one, so that the handled records can be committed.
-    /// It does not limit a running handler. Keep it below the host's shutdown timeout. Must not be negative. The default is 25 seconds.
+    /// It does not limit a running handler. Must not be negative. Null, the default, selects 80% of the host's shutdown timeout.
     /// </summary>
-    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(25);
+    public TimeSpan? DrainTimeout { get; set; }
 
     /// <summary>The maximum number of records that a batch handler receives in one call. Must be at least 1. The default is 500.</summary>
     public int MaxBatchSize { get; set; } = 500;

@@ -18,6 +18,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private readonly ListenerCalls _listenerCalls;
     private readonly Dictionary<TopicPartition, AssignedPartition> _assigned = [];
     private readonly Fetcher _fetcher;
+    private readonly ParkedFetches _parked;
     private readonly PositionFinder _positions;
     private readonly List<PendingRevocation> _revocations = [];
     private readonly RecordCursor _cursor;
@@ -42,7 +43,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Settings = settings;
         _listenerCalls = new ListenerCalls(core, listener);
         _fetcher = new Fetcher(core, settings, _assigned, this);
-        Buffer = new FetchBuffer(_fetcher, new ParkedFetches(_fetcher, _assigned, settings.MaxBufferedBytes / 2));
+        _parked = new ParkedFetches(_fetcher, _assigned, settings.MaxBufferedBytes);
+        Buffer = new FetchBuffer(_fetcher, _parked);
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
         Errors = new ReadErrors(Buffer);
         _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
@@ -105,7 +107,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     public HandlerScheduler? Handlers { get; set; }
 
     /// <summary>The number of prefetched bytes.</summary>
-    public long BufferedBytes => Buffer.Bytes;
+    public long BufferedBytes => _fetcher.BufferedBytes + _parked.Bytes;
 
     /// <inheritdoc cref="Fetcher.VisitCount"/>
     public long FetchVisitCount => _fetcher.VisitCount;
@@ -204,9 +206,27 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             new ActionTask(() =>
             {
                 Buffer.Resume(run);
+                ThrowDueError();
                 _fetcher.SendFetches();
             })
         );
+
+    /// <summary>
+    /// Notes that the application wants records, unless all its handlers are busy. Parked data must not keep records from idle handlers.
+    /// </summary>
+    public void OnDemand()
+    {
+        if (Handlers is not { HasIdleHandler: false })
+        {
+            Group?.OnRead();
+            if (Buffer.HasWaiter)
+            {
+                _parked.Evict();
+            }
+        }
+
+        _fetcher.SendFetches();
+    }
 
     /// <summary>
     /// Restarts reading a partition at the first unprocessed record of this run, unless the run was replaced or is being revoked.
@@ -266,12 +286,6 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         if (before is { HasUncommittedRecords: true } && (Transactions.IsOpen || offset == before.UnreadableTo))
         {
             run.SettledTo = Math.Min(before.SettledTo, offset);
-        }
-
-        // A fetch session omits a partition that has not changed, so no response would show that this offset is the end.
-        if (offset == assigned.ReadableEnd && assigned.RequestedFrom is not null)
-        {
-            _ends?.Add(run, offset);
         }
 
         Transactions.AwaitsReread = false;
@@ -390,6 +404,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Errors.AddFatal(failure);
         ThrowDueError();
     }
+
+    long IFetchListener.RetainedBytes => Handlers is { IsFull: true } ? Settings.MaxBufferedBytes : _parked.Bytes;
 
     void IFetchListener.OnFetched(CompletedFetch fetched) => Buffer.Add(fetched);
 
@@ -535,9 +551,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             _batchDeadline.Set(waitMs);
         }
 
-        Group?.OnRead();
         Commits.StartAutoCommit();
-        _fetcher.SendFetches();
+        OnDemand();
     }
 
     /// <summary>Handles the first request of a read loop.</summary>
@@ -778,8 +793,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private (long IdleMs, string Activity) GetReaderStatus()
     {
-        var idleMs = ClientPlatform.NowMs - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs);
-        return Handlers is { IsSaturated: true } ? (idleMs, "all handlers have been busy")
+        var idleMs =
+            ClientPlatform.NowMs - Math.Max(Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs), Handlers?.LastAttemptMs ?? 0);
+        return Handlers is { IsSaturated: true } ? (ClientPlatform.NowMs - Handlers.LastAttemptMs, "all handlers have been busy")
             : Buffer.Current is { Run: var run }
                 ? (idleMs, $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress")
             : (Buffer.HasWaiter ? 0 : idleMs, "no record was requested");

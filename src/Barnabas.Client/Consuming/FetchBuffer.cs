@@ -15,9 +15,6 @@ internal sealed class FetchBuffer(Fetcher fetcher, ParkedFetches parked)
     /// <summary>Whether the read loop is waiting for data, and so is not processing a record.</summary>
     public bool HasWaiter => _waiting is not null;
 
-    /// <summary>The size of the fetched data, before decompression.</summary>
-    public long Bytes => fetcher.BufferedBytes + parked.Bytes;
-
     /// <summary>Whether data of a run is queued or being read.</summary>
     public bool Has(PartitionRun run) =>
         ReferenceEquals(Current?.Run, run) || parked.Has(run) || _ready.Any(fetched => ReferenceEquals(fetched.Run, run));

@@ -4,12 +4,12 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// Keeps the fetched data of throttled runs apart from the fetcher's budget, so that the other partitions are still fetched. A run stays
-/// parked until the read loop has taken all of that data. Owned by the client's loop.
+/// Keeps the fetched data of throttled runs, which the read loop skips. A run stays parked until the read loop has taken all of that data.
+/// Owned by the client's loop.
 /// </summary>
 /// <param name="fetcher">The fetcher.</param>
 /// <param name="assigned">The assigned partitions.</param>
-/// <param name="budgetBytes">The limit of all parked data. Data beyond it is dropped, and fetched again later.</param>
+/// <param name="budgetBytes">The limit of all fetched data.</param>
 internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, int budgetBytes)
 {
     /// <summary>An estimate of the memory that an entry needs in addition to its batches.</summary>
@@ -21,7 +21,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     public long Bytes { get; private set; }
 
     /// <summary>The size from which a parked partition is not fetched. Each can exceed it by one response.</summary>
-    private int ShareBytes => budgetBytes / 2 / (_runs.Count + 1);
+    private int ShareBytes => budgetBytes / 4 / (_runs.Count + 1);
 
     public bool Has(PartitionRun run) => _runs.Count > 0 && _runs.ContainsKey(run);
 
@@ -40,23 +40,9 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     public void Add(CompletedFetch fetched)
     {
         var backlog = _runs[fetched.Run];
-        if (!backlog.IsTruncated && backlog.Bytes + GetSize(fetched) > budgetBytes - Bytes)
-        {
-            backlog.IsTruncated = true;
-            backlog.Partition.FetchAgain(fetched);
-        }
-
-        if (backlog.IsTruncated)
-        {
-            fetcher.Release(fetched);
-        }
-        else
-        {
-            fetcher.Exclude(fetched);
-            backlog.Data.AddLast(fetched);
-            Count(backlog, GetSize(fetched));
-        }
-
+        fetcher.Exclude(fetched);
+        backlog.Data.AddLast(fetched);
+        Count(backlog, GetSize(fetched));
         UpdateHold(backlog);
     }
 
@@ -110,6 +96,28 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
         return backlog.Data;
     }
 
+    /// <summary>
+    /// Drops the largest backlogs until a quarter of the budget is free for other partitions. Their data is fetched again when their runs
+    /// are no longer throttled.
+    /// </summary>
+    public void Evict()
+    {
+        while (Bytes > budgetBytes / 4 * 3)
+        {
+            var backlog = _runs.Values.MaxBy(each => each.Bytes)!;
+            while (backlog.Data.Last?.Value is { } last)
+            {
+                backlog.Data.RemoveLast();
+                Count(backlog, -GetSize(last));
+                backlog.Partition.FetchAgain(last);
+                fetcher.Release(last);
+            }
+
+            backlog.IsEvicted = true;
+            UpdateHold(backlog);
+        }
+    }
+
     private static long GetSize(CompletedFetch fetched) => (long)fetched.Length + OverheadBytes;
 
     private void Count(Backlog backlog, long bytes)
@@ -118,7 +126,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
         Bytes += bytes;
     }
 
-    private void UpdateHold(Backlog backlog) => backlog.Partition.IsHeld = backlog.IsTruncated || backlog.Bytes >= ShareBytes;
+    private void UpdateHold(Backlog backlog) => backlog.Partition.IsHeld = backlog.IsEvicted || backlog.Bytes >= ShareBytes;
 
     private sealed class Backlog(AssignedPartition partition)
     {
@@ -128,8 +136,8 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
 
         public long Bytes { get; set; }
 
-        /// <summary>Whether data after <see cref="Data"/> was dropped.</summary>
-        public bool IsTruncated { get; set; }
+        /// <summary>Whether data was dropped, so that the partition is not fetched while it stays parked.</summary>
+        public bool IsEvicted { get; set; }
 
         /// <summary>Whether data before <see cref="Data"/> is queued for the read loop, or being read.</summary>
         public bool IsTaken { get; set; }

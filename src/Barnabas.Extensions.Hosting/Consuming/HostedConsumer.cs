@@ -37,7 +37,7 @@ internal sealed class HostedConsumer(
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout!.Value, TimeSpan.Zero);
         var names = SplitTopics(topics, options.Consumer.GroupId);
         options.Backoff?.Validate(options, names);
 
@@ -92,7 +92,7 @@ internal sealed class HostedConsumer(
             var source = preparation.Guard(handlers.Record, record => record);
             var handler = new TimedHandler<RawRecord>(source, options, record => loop.Health.ReportStuck(record, HangReason));
             var concurrency = handlers.Batch is null ? options.Concurrency : 1;
-            loop.Start(new RecordProcessor(handler, delay, concurrency, options.DrainTimeout, policy).RunAsync, Stopping, Abort);
+            loop.Start(new RecordProcessor(handler, delay, concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);
         }
     }
 }

@@ -48,4 +48,19 @@ public sealed class ShutdownTests(BrokersFixture brokers)
         void Configure(HandlingOptions options) =>
             (options.DrainTimeout, options.Consumer.OnWarning) = (hasTime ? Polling.Limit : TimeSpan.Zero, warnings.Enqueue);
     }
+
+    [Theory]
+    [InlineData(5000, 4000)]
+    [InlineData(-1, long.MaxValue / TimeSpan.TicksPerMillisecond)]
+    public async Task Drain_ends_before_the_shutdown_timeout_of_the_host(int timeoutMs, long drainMs)
+    {
+        HandlingOptions? handling = null;
+        var host = await Hosts.StartAsync(_port, (services, barnabas) =>
+        {
+            barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default, options => handling = options);
+            services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(timeoutMs));
+        });
+        await Hosts.StopAsync(host);
+        Assert.Equal(drainMs, (long)handling!.DrainTimeout!.Value.TotalMilliseconds);
+    }
 }

@@ -28,7 +28,8 @@ internal sealed class HandlerPlan
 {
     public const int MaxRetryDelayMs = 400,
         MaxAttempts = 3,
-        MaxRecordBytes = 600;
+        MaxRecordBytes = 600,
+        DefaultBufferBytes = 64 << 20;
 
     private readonly Randomness _random;
     private readonly (Skew Skew, int MaxDurationMs)[] _partitions;
@@ -42,7 +43,7 @@ internal sealed class HandlerPlan
         IsCalm = seed / 5 % 2 == 0;
         Concurrency = Kind is ConsumerKind.OneHandler or ConsumerKind.Batches ? 1 : Pick(2, 4, 16);
         Groups = Pick(1, 1, 2, 3);
-        BufferBytes = Pick(32 << 10, 256 << 10, 64 << 20);
+        BufferBytes = Pick(32 << 10, 256 << 10, DefaultBufferBytes);
         FetchBytes = Pick(2 << 10, 16 << 10, 1 << 20);
         Protocol = Pick(GroupProtocol.Classic, GroupProtocol.Classic, GroupProtocol.Consumer);
         Assignor = Pick(GroupAssignor.Range, GroupAssignor.CooperativeSticky);

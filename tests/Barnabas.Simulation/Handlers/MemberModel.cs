@@ -90,13 +90,16 @@ internal sealed class MemberModel(string name, HandlerWorld world, GroupLedger g
             return;
         }
 
+        // While all handlers are busy, a partition also waits for its turn in a small buffer.
+        var maxWaitMs =
+            _plan.BufferBytes < HandlerPlan.DefaultBufferBytes ? int.MaxValue : FetchMs + (_plan.Partitions * _plan.MaxDurationMs);
         foreach (var run in ActiveRuns)
         {
             var waits = run is { CanStart: true, Running: 0 };
             run.WaitingMs = waits ? run.WaitingMs + elapsedMs : 0;
             run.NeglectedMs = waits && _running < _plan.Concurrency ? run.NeglectedMs + elapsedMs : 0;
             Invariant.PartitionsIndependent.Require(
-                run.NeglectedMs <= FetchMs && run.WaitingMs <= FetchMs + (_plan.Partitions * _plan.MaxDurationMs),
+                run.NeglectedMs <= FetchMs && run.WaitingMs <= maxWaitMs,
                 $"{name}: {run.Run.TopicPartition}@{run.HandledTo} has waited for {run.WaitingMs} ms, while {_running} handlers are busy"
             );
         }
@@ -108,7 +111,7 @@ internal sealed class MemberModel(string name, HandlerWorld world, GroupLedger g
         var limit = _plan.BufferBytes + (_plan.Partitions * (4096L + HandlerPlan.MaxRecordBytes));
         var (fetched, decoded) = (Core?.BufferedBytes ?? 0, ActiveRuns.Sum(run => run.DecodedBytes));
         Invariant.ConsumerMemoryBounded.Require(
-            fetched <= limit + (_plan.BufferBytes / 2) && decoded <= limit,
+            fetched <= limit && decoded <= limit,
             $"{name} holds {fetched} fetched and {decoded} decoded bytes"
         );
     }

@@ -93,7 +93,6 @@ internal sealed class ServiceInstance
         options.MaxAttempts = HandlerPlan.MaxAttempts;
         (options.MinRetryDelayMs, options.MaxRetryDelayMs) = (50, HandlerPlan.MaxRetryDelayMs);
         (options.MaxBatchSize, options.MaxBatchWait) = (50, TimeSpan.FromMilliseconds(100));
-        options.DrainTimeout = EnoughTime;
         Identify(consumer);
         consumer.OffsetReset = OffsetReset.Earliest;
         (consumer.GroupProtocol, consumer.Assignors) = (plan.Protocol, [plan.Assignor]);

@@ -44,7 +44,7 @@ internal sealed class CompletedFetch
     /// <summary>The leader epoch of the last batch.</summary>
     public required int EndEpoch { get; init; }
 
-    /// <summary>Whether the data was copied out of its response, and no longer counts toward the fetcher's budget.</summary>
+    /// <summary>Whether the data was copied out of its response, and the fetcher no longer counts it.</summary>
     public bool IsCopy { get; private set; }
 
     public ReadOnlySpan<byte> Records => _frame.Span.Slice(_recordsPosition, Length);

@@ -10,6 +10,9 @@ namespace Barnabas.Client.Consuming.Fetching;
 /// <summary>Receives the results of a fetcher, on the client's loop.</summary>
 internal interface IFetchListener
 {
+    /// <summary>The bytes of the budget that are used by records which the fetcher no longer counts.</summary>
+    long RetainedBytes => 0;
+
     /// <summary>Receives fetched records.</summary>
     void OnFetched(CompletedFetch fetched);
 
@@ -85,6 +88,8 @@ internal sealed class Fetcher
     /// <summary>How often a partition was examined to choose its broker or to build a request.</summary>
     public long VisitCount => _visitCount + _sources.Values.Sum(source => source.Requested.VisitCount);
 
+    private long FreeBytes => _settings.MaxBufferedBytes - _bufferedBytes - _listener.RetainedBytes;
+
     /// <summary>Adds a partition to the assignment, and tracks its changes. The caller that removes it must end its run.</summary>
     public void Add(AssignedPartition assigned)
     {
@@ -106,7 +111,7 @@ internal sealed class Fetcher
         fetched.Release();
     }
 
-    /// <summary>Removes fetched data from the budget, because it may be kept for a long time.</summary>
+    /// <summary>Copies fetched data that may be kept for a long time. The listener counts it from now on.</summary>
     public void Exclude(CompletedFetch fetched)
     {
         if (!fetched.IsCopy)
@@ -160,7 +165,7 @@ internal sealed class Fetcher
 
     private void SendRequests()
     {
-        if (_isClosed || _bufferedBytes + _expectedBytes > _settings.MaxBufferedBytes / 2)
+        if (_isClosed || _bufferedBytes + _expectedBytes > _settings.MaxBufferedBytes / 2 || FreeBytes <= 0)
         {
             return;
         }
@@ -357,7 +362,7 @@ internal sealed class Fetcher
 
     private void SendFetch(Source source)
     {
-        var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.MaxBufferedBytes - _bufferedBytes - _expectedBytes));
+        var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, FreeBytes - _expectedBytes));
         var request = new FetchRequest
         {
             MaxWaitMs = Math.Min(_settings.MaxFetchWaitMs, _held.Count > 0 ? MaxWaitWhileHeldMs : int.MaxValue),
@@ -367,7 +372,7 @@ internal sealed class Fetcher
             RackId = _settings.Rack ?? "",
         };
         var partitionBytes = Math.Min(_settings.MaxPartitionFetchBytes, Math.Max(MinShareBytes, ShareBytes));
-        source.Requested.Write(source.Session, request, partitionBytes);
+        source.Requested.Write(source.Session, request, partitionBytes, reportsNewRuns: _settings.OnPartitionEnd is not null);
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(maxBytes, (long)source.Requested.WantedCount * _settings.MaxPartitionFetchBytes);

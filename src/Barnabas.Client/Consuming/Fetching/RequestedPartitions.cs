@@ -64,10 +64,18 @@ internal sealed class RequestedPartitions
     /// <summary>
     /// Adds the changed and removed partitions to a request. Topics get both name and ID; the request version selects one.
     /// </summary>
-    public void Write(OutgoingFetchSession session, FetchRequest request, int maxPartitionBytes)
+    /// <param name="session">The session.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="maxPartitionBytes">The limit of each partition in the response.</param>
+    /// <param name="reportsNewRuns">Whether the response must include a new run's partition, which a session omits if it is idle.</param>
+    public void Write(OutgoingFetchSession session, FetchRequest request, int maxPartitionBytes, bool reportsNewRuns)
     {
         // Start a new session if there is none, or if a topic was recreated: a session cannot change the ID of a topic.
-        if (!session.IsIncremental || _changed.Exists(entry => entry.IsRecreated))
+        if (
+            !session.IsIncremental
+            || _changed.Exists(entry => entry.IsRecreated)
+            || (reportsNewRuns && _changed.Exists(entry => entry.HasNewRun))
+        )
         {
             session.Restart();
             _sentById.Clear();
@@ -150,6 +158,8 @@ internal sealed class RequestedPartitions
         public RequestedPartition? Sent { get; set; }
 
         public bool IsChanged { get; set; }
+
+        public bool HasNewRun => Wanted is { } wanted && Sent is { } sent && wanted.Run != sent.Run;
 
         public bool IsRecreated => Wanted is { } wanted && Sent is { } sent && wanted.TopicId != sent.TopicId;
     }

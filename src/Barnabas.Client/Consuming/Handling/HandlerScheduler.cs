@@ -43,6 +43,14 @@ internal sealed class HandlerScheduler : IDisposable
 
     public bool HasIdleHandler => Volatile.Read(ref _running) < _concurrency;
 
+    /// <summary>
+    /// When an attempt last started or ended, which shows that the consumer is alive. Leaving the group would reset the failure counts.
+    /// </summary>
+    public long LastAttemptMs { get; set; }
+
+    /// <summary>Whether all handlers are busy, and large records have exceeded the quotas so far that nothing should be fetched.</summary>
+    public bool IsFull => !HasIdleHandler && Volatile.Read(ref _bytes) >= _core.Settings.MaxBufferedBytes;
+
     /// <summary>Whether all handlers are busy, and records pile up.</summary>
     public bool IsSaturated
     {
@@ -102,8 +110,7 @@ internal sealed class HandlerScheduler : IDisposable
     {
         lock (_lock)
         {
-            // The end of any attempt shows that the consumer is alive. Leaving the group would also reset the failure counts.
-            var nowMs = _core.LastReadMs = ClientPlatform.NowMs;
+            var nowMs = LastAttemptMs = ClientPlatform.NowMs;
             var lanes = _partitions[record.Run.TopicPartition];
             lanes.Finish(record, nowMs, nowMs + (long?)retryDelay?.TotalMilliseconds);
             _running--;
@@ -175,8 +182,8 @@ internal sealed class HandlerScheduler : IDisposable
     }
 
     /// <summary>
-    /// A partition may use as much of the budget as is still free, and at least an equal share. The total stays within twice the budget,
-    /// which is <see cref="ConsumerSettings.MaxBufferedBytes"/>, and no partition can take another one's share.
+    /// A partition may use as much of the budget as is still free, and at least an equal share, which no other partition can take. Apart
+    /// from the last record of each partition, the total stays within <see cref="ConsumerSettings.MaxBufferedBytes"/>.
     /// </summary>
     private long GetQuota()
     {
@@ -302,6 +309,7 @@ internal sealed class HandlerScheduler : IDisposable
             else
             {
                 _running++;
+                LastAttemptMs = nowMs;
                 var record = lanes.Start(nowMs);
                 if (lanes.CanStart(nowMs))
                 {

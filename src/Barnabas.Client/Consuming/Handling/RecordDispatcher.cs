@@ -18,6 +18,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
 {
     private const int MaxCheckIntervalMs = 500;
 
+    private static readonly TimeSpan ErrorDelay = TimeSpan.FromSeconds(1);
+
     private ExceptionDispatchInfo? _failure;
 
     /// <summary>Dispatches records until reading ends or a handler fails, then waits for the running handlers.</summary>
@@ -46,9 +48,12 @@ internal sealed class RecordDispatcher<TKey, TValue>(
         }
         finally
         {
-            // An error that ends every loop, such as a denied topic, must not keep the other partitions from advancing.
+            // An error that ends every loop, such as a denied topic, must not keep the other partitions from advancing. The handlers
+            // therefore continue briefly before the error is reported.
             scheduler.Drain(long.MaxValue, includesAdmitted: true);
             await reader.StopAsync().ConfigureAwait(false);
+            await workers.WaitAsync(ErrorDelay, ClientPlatform.Current.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            scheduler.Drain(long.MaxValue);
             await workers.ConfigureAwait(false);
             Array.ForEach(watchdogs, watchdog => watchdog.Dispose());
             var unfinished = scheduler.FindUnfinished();
@@ -107,10 +112,10 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             watchdog.Check(core.Group is null ? long.MaxValue : timeoutMs);
         }
 
-        // A member that left its group because all handlers hung gets no data, so no further read would make it rejoin.
-        if (core.Buffer.HasWaiter && scheduler.HasIdleHandler)
+        // The read loop requests nothing while it waits, although the handlers may have become idle since its last request.
+        if (core.Buffer.HasWaiter)
         {
-            core.Group?.OnRead();
+            core.OnDemand();
         }
 
         new LoopTimer(core.Loop, () => CheckHandlers(watchdogs, workers)).Set(Math.Clamp(timeoutMs / 10, 1, MaxCheckIntervalMs));
@@ -188,7 +193,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             }
 
             // The policy may take long to forward the record, so it gets a whole max.poll.interval.ms.
-            core.LastReadMs = ClientPlatform.NowMs;
+            scheduler.LastAttemptMs = ClientPlatform.NowMs;
             return await failed(record, error, ++queued.Failures).ConfigureAwait(false);
         }
     }

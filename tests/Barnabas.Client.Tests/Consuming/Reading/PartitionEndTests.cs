@@ -29,7 +29,7 @@ public sealed class PartitionEndTests(BrokersFixture brokers)
     }
 
     [Theory, OnBarnabas, OnKafka]
-    public async Task End_is_reported_again_after_a_seek(BrokerKind kind)
+    public async Task End_is_reported_again_after_a_seek_and_after_a_new_assignment(BrokerKind kind)
     {
         var (port, topic) = (brokers.Port(kind), brokers.NewTopic(kind));
         WrittenRecords.Write(port, topic, 0, "a", "b");
@@ -43,9 +43,14 @@ public sealed class PartitionEndTests(BrokersFixture brokers)
         }
 
         Polling.Until(() => _ends.Count == 3);
+        consumer.Assign();
+        consumer.Assign(new TopicPartition(topic, 0));
+        consumer.Seek(new TopicPartition(topic, 0), 2);
+        Polling.Until(() => _ends.Count >= 4);
         await consumer.DisposeAsync();
         await reading;
-        Assert.Equal([(0, 2, 2), (0, 2, 2), (0, 2, 3)], _ends);
+        Assert.Equal([(0, 2, 2), (0, 2, 2), (0, 2, 3)], _ends.Take(3));
+        Assert.Equal(2, _ends.Last().End);
     }
 
     private Consumer<string, string> Create(int port) =>
