@@ -1,18 +1,19 @@
 using System.Buffers;
-using System.Text.Json;
 using Barnabas.Client.Serialization;
 
 namespace Barnabas.Client.JsonSchema;
 
-/// <summary>Writes a value only if it fits the shape of its schema, with one cached buffer per thread. Thread-safe.</summary>
-internal sealed class CheckedJsonWriter<T>(ISerializer<T> json, SchemaShape shape, int schemaId)
+/// <summary>Checks each value against the shape of its schema, with one cached buffer per thread. Thread-safe.</summary>
+/// <param name="json">The serializer.</param>
+/// <param name="shape">The schema.</param>
+/// <param name="onViolation">Receives the path and the reason. The value is written unless it throws.</param>
+internal sealed class CheckedJsonWriter<T>(ISerializer<T> json, SchemaShape shape, Action<string> onViolation)
 {
     private const int MaxCachedBytes = 1 << 20;
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _buffer;
 
-    /// <exception cref="JsonException">The value does not fit.</exception>
     public void Write(T value, IBufferWriter<byte> output)
     {
         // The buffer is detached while in use, because a custom converter may call this method again.
@@ -21,9 +22,7 @@ internal sealed class CheckedJsonWriter<T>(ISerializer<T> json, SchemaShape shap
         json.Serialize(value, buffer);
         if (ValueCheck.FindViolation(shape, buffer.WrittenSpan) is { } violation)
         {
-            throw new JsonException(
-                $"The {typeof(T).Name} does not fit the schema with ID {schemaId}: {violation}. Change the value or the schema."
-            );
+            onViolation(violation);
         }
 
         output.Write(buffer.WrittenSpan);

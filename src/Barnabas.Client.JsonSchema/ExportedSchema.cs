@@ -48,9 +48,15 @@ internal static class ExportedSchema
         }
     }
 
-    /// <summary>Whether the derived schema requires a property because it is a constructor parameter without a default.</summary>
-    public static bool IsRequiredParameter(JsonPropertyInfo property) =>
-        property.AssociatedParameter is { HasDefaultValue: false, IsMemberInitializer: false } && !IsOptional(property);
+    /// <summary>Whether the derived schema makes a constructor parameter optional, because the serializer may omit it.</summary>
+    public static bool IsOptional(JsonPropertyInfo property) =>
+        !property.IsRequired
+        && (
+            property.IsGetNullable
+            || property.Get is null
+            || property.ShouldSerialize is not null
+            || property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault
+        );
 
     private static JsonNode TransformOutput(JsonSchemaExporterContext context, JsonNode node)
     {
@@ -112,13 +118,4 @@ internal static class ExportedSchema
 
         return schema;
     }
-
-    private static bool IsOptional(JsonPropertyInfo property) =>
-        !property.IsRequired
-        && (
-            property.IsGetNullable
-            || property.Get is null
-            || property.ShouldSerialize is not null
-            || property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault
-        );
 }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Serialization;
+using Barnabas.Protocol.Schemas;
 
 namespace Barnabas.Client.JsonSchema;
 
@@ -9,8 +10,9 @@ namespace Barnabas.Client.JsonSchema;
 /// Creates JSON serializers and deserializers that use a schema registry. They convert values like
 /// <see cref="Serdes.Json{T}(JsonTypeInfo{T})"/>. Stateless.
 /// </summary>
-/// <remarks>A serde throws a <see cref="JsonException"/> for a value whose property names, types or enumerations break its schema. It does
-/// not check other keywords, such as ranges and patterns. See <see cref="SchemaSerdeOptions.ValidateJson"/>.</remarks>
+/// <remarks>A serde throws a <see cref="JsonException"/> for a value whose property names, types or enumerations break a given or selected
+/// schema. If the schema is derived from the type, the serde warns once and writes the value. It does not check other keywords, such as
+/// ranges and patterns. See <see cref="SchemaSerdeOptions.ValidateJson"/>.</remarks>
 public static class JsonSchemaSerdes
 {
     /// <summary>
@@ -58,21 +60,68 @@ public static class JsonSchemaSerdes
     }
 
     /// <summary>
-    /// Returns a deserializer for a type. It registers nothing. A record is unreadable if it lacks a <c>required</c> member, or a
-    /// constructor parameter that is not nullable and has no default.
+    /// Returns a deserializer for a type. It registers nothing. A record is unreadable if it lacks a <c>required</c> member. It is also
+    /// unreadable if it lacks a constructor parameter that is not nullable and has no default, unless the writer's schema declares it.
     /// </summary>
     /// <param name="registry">The registry.</param>
     /// <param name="type">The type's metadata, such as <c>MyContext.Default.Order</c>.</param>
-    public static IPreparingDeserializer<T?> CreateJsonDeserializer<T>(this SchemaRegistryClient registry, JsonTypeInfo<T> type)
+    public static IPreparingDeserializer<T?> CreateJsonDeserializer<T>(this SchemaRegistryClient registry, JsonTypeInfo<T> type) =>
+        registry.CreateJsonDeserializer(type, validateJson: true);
+
+    /// <summary>Returns a deserializer for a type, with or without the check for absent properties. It registers nothing.</summary>
+    /// <param name="registry">The registry.</param>
+    /// <param name="type">The type's metadata, such as <c>MyContext.Default.Order</c>.</param>
+    /// <param name="validateJson">False to read an absent constructor parameter as zero or null.</param>
+    public static IPreparingDeserializer<T?> CreateJsonDeserializer<T>(
+        this SchemaRegistryClient registry,
+        JsonTypeInfo<T> type,
+        bool validateJson
+    )
     {
         ArgumentNullException.ThrowIfNull(type);
-        return CreateDeserializer(registry, new JsonSerde<T>(type, ExportedSchema.IsRequiredParameter), typeof(T).Name);
+        return CreateDeserializer(registry, type, validateJson ? SchemaShape.Any : null, TypeNames.Get(typeof(T)));
     }
 
-    private static SchemaDeserializer<T> CreateDeserializer<T>(SchemaRegistryClient registry, JsonSerde<T> json, string? title)
+    /// <summary>Returns a deserializer that checks for absent properties, unless the reader's schema is null.</summary>
+    private static SchemaDeserializer<T> CreateDeserializer<T>(
+        SchemaRegistryClient registry,
+        JsonTypeInfo<T> type,
+        SchemaShape? reader,
+        string? title
+    )
     {
-        var reader = Task.FromResult<PayloadReader<T?>>(tagged => json.Deserialize(tagged.Payload, isNull: false));
-        return new(registry, SchemaFormat.Json, (_, _) => reader) { RecordType = new(title, (_, writer) => CreateNameReader(writer)) };
+        var json = new JsonSerde<T>(type);
+        return new(registry, SchemaFormat.Json, CreateReaderAsync) { RecordType = new(title, (_, writer) => CreateNameReader(writer)) };
+
+        async Task<PayloadReader<T?>> CreateReaderAsync(SchemaTag tag, SchemaDefinition writer)
+        {
+            var check = reader is null
+                ? null
+                : PresenceCheckBuilder.Build(type, json.IgnoresCase, reader, await LoadWriterAsync(registry, writer).ConfigureAwait(false));
+            return tagged =>
+            {
+                var value = json.Deserialize(tagged.Payload, isNull: false);
+                return check?.FindMissing(tagged.Payload) is { } path
+                    ? throw new JsonException(
+                        $"The record lacks the property {path}, which {typeof(T)} needs and the schema with {tag} does not declare. Check "
+                            + $"the record's type, give the property a default, or turn off {nameof(SchemaSerdeOptions.ValidateJson)}."
+                    )
+                    : value;
+            };
+        }
+    }
+
+    // Consumers retry a failed preparation forever, so a schema that cannot be parsed must count as one that declares nothing.
+    private static async Task<SchemaShape> LoadWriterAsync(SchemaRegistryClient registry, SchemaDefinition writer)
+    {
+        try
+        {
+            return await SchemaShapeParser.LoadAsync(registry, writer, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is InsufficientExecutionStackException or InvalidOperationException or ArgumentException)
+        {
+            return SchemaShape.Any;
+        }
     }
 
     private static Task<PayloadReader<string?>> CreateNameReader(SchemaDefinition writer) =>
@@ -91,7 +140,7 @@ public static class JsonSchemaSerdes
     {
         ArgumentNullException.ThrowIfNull(type);
         options ??= SchemaSerdeOptions.Default;
-        var derivedTitle = SubjectNames.NeedsRecordName(subject) ? typeof(T).Name : null;
+        var derivedTitle = SubjectNames.NeedsRecordName(subject) ? TypeNames.Get(typeof(T)) : null;
         subject = SubjectNames.Resolve(subject, given is null ? derivedTitle : SchemaShapeParser.Parse(given.Text).Title);
         var written = options.ValidateJson ? ExportedSchema.DescribeOutput(type) : null;
         var shape = SchemaShape.Any;
@@ -100,20 +149,44 @@ public static class JsonSchemaSerdes
             .ConfigureAwait(false);
         shape = selected ?? shape;
 
-        // A record may omit what the serde's schema makes optional, although the type's constructor has a parameter for it.
-        var required = given is null && selected is null ? null : shape.ListRequiredNames();
-        var json = new JsonSerde<T>(type, property =>
-            options.ValidateJson && ExportedSchema.IsRequiredParameter(property) && required?.Contains(property.Name) != false
-        );
-        return new(
-            id,
-            options.ValidateJson ? new CheckedJsonWriter<T>(json, shape, id).Write : (value, output) => json.Serialize(value, output),
-            CreateDeserializer(registry, json, shape.Title)
-        );
+        var isDerived = given is null && selected is null;
+        var json = new JsonSerde<T>(type);
+        var warnings = 0;
+        return options.ValidateJson
+            ? new(
+                id,
+                new CheckedJsonWriter<T>(json, shape, isDerived ? WarnOnce : Reject).Write,
+                CreateDeserializer(registry, type, isDerived ? SchemaShape.Any : shape, shape.Title)
+            )
+            : new(id, (value, output) => json.Serialize(value, output), CreateDeserializer(registry, type, null, shape.Title));
+
+        // The exporter describes some correct values wrongly, and changing its text would change the registered schema.
+        void WarnOnce(string violation)
+        {
+            if (Interlocked.Exchange(ref warnings, 1) == 0)
+            {
+                registry.Warn(
+                    $"A value of {typeof(T)} does not fit its derived schema with ID {id}: {violation}. The serde writes such values "
+                        + "without further warnings, but a validating reader rejects them. Change the value, or pass a schema."
+                );
+            }
+        }
+
+        void Reject(string violation) =>
+            throw new JsonException(
+                $"The {typeof(T).Name} does not fit the schema with ID {id}: {violation}. Change the value or the schema, or turn off "
+                    + $"{nameof(SchemaSerdeOptions.ValidateJson)}."
+            );
 
         async Task<SchemaDefinition> DefineAsync()
         {
-            var schema = given ?? new(SchemaFormat.Json, ExportedSchema.Create(type, derivedTitle));
+            if (given is not { } schema)
+            {
+                var text = ExportedSchema.Create(type, derivedTitle);
+                shape = SchemaShapeParser.Parse(text);
+                return new(SchemaFormat.Json, text);
+            }
+
             var (matched, difference) = await MatchAsync(schema).ConfigureAwait(false);
             shape = matched
                 ?? throw new InvalidOperationException(

@@ -28,6 +28,8 @@ internal sealed class SchemaShape
 
     public string? Title { get; set; }
 
+    public bool HasDefault { get; set; }
+
     public JsonTypes Types { get; set; } = JsonTypes.Any;
 
     /// <summary>The values of <c>enum</c> or <c>const</c>, or null. A string also has its bytes.</summary>
@@ -57,23 +59,6 @@ internal sealed class SchemaShape
             : $"{types}".Replace(", ", " or ").Replace(nameof(JsonTypes.Fraction), nameof(JsonTypes.Number)).ToLowerInvariant();
 
     public Property? FindProperty(string name) => Properties.Find(each => each.Name == name);
-
-    /// <summary>Returns the names of the properties that every object requires which declares them.</summary>
-    public HashSet<string> ListRequiredNames()
-    {
-        HashSet<SchemaShape> visited = [];
-        for (Stack<SchemaShape?> pending = new([this]); pending.TryPop(out var shape); )
-        {
-            if (shape is not null && visited.Add(shape))
-            {
-                List<SchemaShape?> children = [shape.Additional, shape.Items, .. shape.All, .. shape.Branches];
-                children.Concat(shape.Properties.Select(each => each.Shape)).ToList().ForEach(pending.Push);
-            }
-        }
-
-        var groups = visited.SelectMany(each => each.Properties).GroupBy(each => each.Name);
-        return [.. groups.Where(group => group.All(each => each.IsRequired)).Select(group => group.Key)];
-    }
 
     internal sealed record Property(string Name, byte[] NameUtf8, SchemaShape Shape, bool IsRequired);
 }

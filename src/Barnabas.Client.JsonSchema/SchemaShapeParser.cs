@@ -165,6 +165,7 @@ internal sealed class SchemaShapeParser
     private void Fill(JsonObject json, SchemaShape shape, Document document)
     {
         shape.Title = GetText(json["title"]);
+        shape.HasDefault = json.ContainsKey("default");
 
         // Up to draft 7, a reference replaces the other keywords of its schema.
         if (GetText(json["$ref"]) is { } reference)

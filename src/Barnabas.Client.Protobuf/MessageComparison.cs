@@ -53,8 +53,10 @@ internal static class MessageComparison
         var other = registered.HasType || own is not (FieldKind.Message or FieldKind.Enum) ? registered.Type : own;
         if (own != other)
         {
-            var isReadable = GetEncoding(own) == GetEncoding(other) || IsDelimited(own, other) || IsDelimited(other, own);
-            return ($"Its field {field.FieldNumber} has the type {other}, but {field.FullName} has the type {own}.", !isReadable);
+            return (
+                $"Its field {field.FieldNumber} has the type {other}, but {field.FullName} has the type {own}.",
+                !IsWidening(own, other)
+            );
         }
 
         return field.IsRepeated && registered.Label != Label.Repeated
@@ -62,16 +64,15 @@ internal static class MessageComparison
             : null;
     }
 
-    private static bool IsDelimited(FieldKind bytes, FieldKind other) =>
-        bytes == FieldKind.Bytes && other is FieldKind.String or FieldKind.Message;
-
-    private static FieldKind GetEncoding(FieldKind type) =>
-        type switch
+    /// <summary>Whether a reader gets every value unchanged. Other types with the same encoding truncate it or change its sign.</summary>
+    private static bool IsWidening(FieldKind written, FieldKind read) =>
+        written switch
         {
-            FieldKind.Int32 or FieldKind.Uint32 or FieldKind.Uint64 or FieldKind.Bool or FieldKind.Enum => FieldKind.Int64,
-            FieldKind.Sint32 => FieldKind.Sint64,
-            FieldKind.Sfixed32 => FieldKind.Fixed32,
-            FieldKind.Sfixed64 => FieldKind.Fixed64,
-            _ => type,
+            FieldKind.Bool => read is FieldKind.Int32 or FieldKind.Uint32 or FieldKind.Int64 or FieldKind.Uint64 or FieldKind.Enum,
+            FieldKind.Int32 or FieldKind.Enum => read is FieldKind.Int32 or FieldKind.Enum or FieldKind.Int64,
+            FieldKind.Uint32 => read is FieldKind.Int64 or FieldKind.Uint64,
+            FieldKind.Sint32 => read is FieldKind.Sint64,
+            FieldKind.String or FieldKind.Message => read is FieldKind.Bytes,
+            _ => false,
         };
 }

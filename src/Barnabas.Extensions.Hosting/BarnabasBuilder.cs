@@ -74,9 +74,10 @@ public sealed class BarnabasBuilder
 
     /// <summary>
     /// Registers the serde that this builder's producers and consumers use for a type, and creates it before the hosted services start. The
-    /// host fails to start if the registry is unavailable or rejects the schema, or if several clients would share a type that is
-    /// registered with different schemas. Requires <see cref="AddSchemaRegistry"/>.
+    /// host fails to start if the registry is unavailable or rejects the schema, or if several producers, or several clients of
+    /// <c>GenericRecord</c>, would share a type that is registered with different schemas. Requires <see cref="AddSchemaRegistry"/>.
     /// </summary>
+    /// <remarks>The serde applies to keys and values. For a key such as a string, call <see cref="WithKeySchemaSerde"/> instead.</remarks>
     /// <param name="create">Creates the serde with a method of the format's package, such as <c>CreateAvroSerdeAsync</c>.</param>
     public BarnabasBuilder AddSchemaSerde<T>(Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create)
     {

@@ -90,13 +90,16 @@ internal sealed class ClusterSerdes(IServiceCollection collection, ClusterConfig
         return services => services.GetRequiredKeyedService<StartupSerde<T>>(key);
     }
 
-    /// <summary>Two serdes with one schema are equivalent, and a serde with only one use may be replaced on purpose.</summary>
+    /// <summary>
+    /// A producer writes its serde's schema ID, and a generic Avro record is read with its serde's schema. Any other reader depends only on
+    /// its type. A serde with only one such use may be replaced on purpose.
+    /// </summary>
     private void ThrowIfSchemasConflict(Type type, int firstId, int secondId)
     {
-        var hasDeserializer = catalog.Serdes.Exists(each =>
-            each.Owner == this && each.Type == type && each.Kind == SerdeKind.SchemaDeserializer
-        );
-        if (firstId != secondId && _uses.Count(use => use.Type == type && (use.IsWritten || !hasDeserializer)) > 1)
+        var readsWithSchema =
+            type.FullName == "Avro.Generic.GenericRecord"
+            && !catalog.Serdes.Exists(each => each.Owner == this && each.Type == type && each.Kind == SerdeKind.SchemaDeserializer);
+        if (firstId != secondId && _uses.Count(use => use.Type == type && (use.IsWritten || readsWithSchema)) > 1)
         {
             throw new InvalidOperationException(
                 $"One builder has serdes for {type} with the schema IDs {firstId} and {secondId}, so its clients would all use the last "

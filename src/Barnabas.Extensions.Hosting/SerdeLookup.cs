@@ -27,7 +27,7 @@ internal sealed class SerdeLookup<T>
     }
 
     /// <summary>Returns the serializer, or null for the built-in one.</summary>
-    /// <exception cref="InvalidOperationException">The client's serde has another type, or the registrations are ambiguous.</exception>
+    /// <exception cref="InvalidOperationException">The client's serde has another type.</exception>
     public ISerializer<T>? FindSerializer(IServiceProvider services, ILogger logger) =>
         Cast<ISerializer<T>>(_own?.Invoke(services) ?? Find(services, logger, isWritten: true), "write");
 
@@ -44,95 +44,71 @@ internal sealed class SerdeLookup<T>
                 $"A client must {verb} {typeof(T)}, but was given {serde.GetType()}, which cannot. Pass a serde for the client's type."
             );
 
-    /// <summary>Returns the registration that takes precedence: the last deserializer, or else the last serde.</summary>
-    private static SerdeRegistration GetLast(IEnumerable<SerdeRegistration> registrations) =>
-        registrations.OrderBy(each => each.Kind == SerdeKind.SchemaDeserializer).Last();
+    /// <summary>Returns the registrations that satisfy a condition, or all of them if none does.</summary>
+    private static List<SerdeRegistration> Prefer(List<SerdeRegistration> all, Predicate<SerdeRegistration> condition) =>
+        all.Exists(condition) ? all.FindAll(condition) : all;
 
     private object? Find(IServiceProvider services, ILogger logger, bool isWritten)
     {
         var all = _cluster.Catalog.Serdes.FindAll(each =>
             each.Type == typeof(T) && !(isWritten && each.Kind == SerdeKind.SchemaDeserializer)
         );
-        var serdes = all.FindAll(each => each.Kind != SerdeKind.SchemaDeserializer);
 
-        // The application or its test may have replaced or removed the builders' serdes in the container.
-        var injected = serdes.Count == 0 && all.Count > 0 ? null : services.GetService<ISerde<T>>();
-        var isReplaced = !serdes.Exists(each => ReferenceEquals(each.Resolve(services), injected));
-        var selected = all.Count == 0 || (isReplaced && serdes.Count == all.Count) ? null : Select(all, services, logger);
-        if (selected is not null && (selected.Kind == SerdeKind.SchemaDeserializer || !isReplaced))
+        // A builder without a serde for a built-in type expects the plain encoding, not the schema of another builder.
+        var candidates = all.FindAll(each => each.Owner == _cluster || each.Kind == SerdeKind.Plain || Serdes.Find(typeof(T)) is null);
+        candidates = Prefer(candidates, each => each.Owner == _cluster);
+        candidates = Prefer(candidates, each => !HasOtherRegistry(each, services));
+        candidates = Prefer(candidates, IsSameCluster);
+        candidates = Prefer(candidates, each => each.Kind == SerdeKind.SchemaDeserializer);
+
+        if (candidates is not [{ Kind: SerdeKind.SchemaDeserializer }, ..])
         {
-            return selected.Resolve(services);
+            // The application or its test may have replaced or removed the builders' serdes in the container.
+            var injected = services.GetService<ISerde<T>>();
+            if (!all.Exists(each => each.Kind != SerdeKind.SchemaDeserializer && ReferenceEquals(each.Resolve(services), injected)))
+            {
+                return injected;
+            }
         }
 
-        if (injected is not null && serdes.DistinctBy(each => each.Owner).Count() > 1)
+        if (candidates is not [.., var selected])
         {
-            Log.Ambiguous(
-                logger,
-                $"The application's ISerde<{typeof(T)}> replaces the serdes of several builders. Register it with AddSerde"
-            );
+            return null;
         }
 
-        return injected;
-    }
-
-    private SerdeRegistration Select(List<SerdeRegistration> all, IServiceProvider services, ILogger logger)
-    {
-        var candidates = all.Exists(each => each.Owner == _cluster)
-            ? all.FindAll(each => each.Owner == _cluster || IsOverride(each))
-            : FindForeign(all, services, logger);
-        var last = GetLast(candidates);
-        var isDeserializer = last.Kind == SerdeKind.SchemaDeserializer;
-        var count = candidates
-            .Where(each => each.Kind == SerdeKind.SchemaDeserializer == isDeserializer)
-            .DistinctBy(each => each.Kind == SerdeKind.Plain ? each.Resolve(services) : each)
-            .Count();
-        if (count > 1)
+        if (candidates.DistinctBy(each => each.Kind == SerdeKind.Plain ? each.Resolve(services) : each).Count() is > 1 and var count)
         {
             Log.Ambiguous(logger, $"{count} serdes or deserializers for {typeof(T)} apply to a client, which uses the last one. {Advice}");
         }
 
-        return last;
-    }
-
-    /// <summary>
-    /// A builder without a client of the type can only have registered its serde for other builders, as a test does. Schema IDs are valid
-    /// in only one cluster, though.
-    /// </summary>
-    private bool IsOverride(SerdeRegistration other) =>
-        !other.Owner.Uses(typeof(T)) && (other.Kind == SerdeKind.Plain || IsSameCluster(other));
-
-    private bool IsSameCluster(SerdeRegistration other) =>
-        ClusterConfiguration.AreSameServers(other.Owner.Configuration.BootstrapServers, _cluster.Configuration.BootstrapServers);
-
-    /// <summary>Returns the registrations of other builders that a client may use if its own builder has none.</summary>
-    private List<SerdeRegistration> FindForeign(List<SerdeRegistration> all, IServiceProvider services, ILogger logger)
-    {
-        if (GetLast(all).Kind == SerdeKind.Plain)
+        if (selected.Kind != SerdeKind.Plain && (!IsSameCluster(selected) || HasOtherRegistry(selected, services)))
         {
-            return all;
-        }
-
-        var url = _cluster.Registry.FindUrl(services);
-        var related = all.FindAll(each => each.Kind != SerdeKind.Plain && (url is null ? IsSameCluster(each) : GetUrl(each) == url));
-        if (related.Count > 0)
-        {
-            return related;
-        }
-
-        if (all.Where(each => each.Kind != SerdeKind.Plain && each.Owner.Uses(typeof(T))).DistinctBy(GetUrl).Count() > 1)
-        {
-            throw new InvalidOperationException(
-                $"A client's builder has no serde for {typeof(T)}, and those of other builders use different schema registries. {Advice}."
+            Log.Ambiguous(
+                logger,
+                $"A client uses the serde for {typeof(T)} of another cluster or schema registry, whose schema IDs may differ. {Advice}"
             );
         }
 
-        if (url is not null)
+        // A test may add a builder only to replace the application's serde, and must learn that this has no effect.
+        if (selected.Owner == _cluster && !all[^1].Owner.Uses(typeof(T)))
         {
-            Log.Ambiguous(logger, $"A client uses another builder's serde for {typeof(T)}, whose schema registry is not its own. {Advice}");
+            Log.Ambiguous(
+                logger,
+                $"A client uses its builder's serde for {typeof(T)}, not that of a later builder without such clients. To replace a "
+                    + "serde, register an ISerde in the container"
+            );
         }
 
-        return all;
-
-        string? GetUrl(SerdeRegistration registration) => registration.Owner.Registry.FindUrl(services);
+        return selected.Resolve(services);
     }
+
+    private bool IsSameCluster(SerdeRegistration other) =>
+        other.Owner == _cluster
+        || ClusterConfiguration.AreSameServers(other.Owner.Configuration.BootstrapServers, _cluster.Configuration.BootstrapServers);
+
+    private bool HasOtherRegistry(SerdeRegistration other, IServiceProvider services) =>
+        other.Kind != SerdeKind.Plain
+        && other.Owner != _cluster
+        && _cluster.Registry.FindUrl(services) is { } url
+        && other.Owner.Registry.FindUrl(services) != url;
 }

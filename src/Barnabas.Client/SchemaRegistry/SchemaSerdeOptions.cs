@@ -46,8 +46,8 @@ public sealed record SchemaSerdeOptions
     }
 
     /// <summary>
-    /// Whether a JSON Schema serde checks its type and each value against the structure of its schema. The other formats ignore this
-    /// option. The default is true.
+    /// Whether a JSON Schema serde checks its type and each value against the structure of its schema, and each record that it reads for
+    /// absent properties. The other formats ignore this option. The default is true.
     /// </summary>
     public bool ValidateJson { get; init; } = true;
 

@@ -7,11 +7,19 @@ namespace Barnabas.Client.Serialization;
 
 /// <summary>
 /// Keeps the initial value of an <c>init</c> property that a JSON object lacks. Generated code assigns every such property in an object
-/// initializer, and so replaces that value with zero or null. It also preserves the members that this class invokes. Stateless.
+/// initializer, and so replaces that value with zero or null. It also preserves the members that this class invokes. Each thread owns
+/// the state of its reads, which are synchronous.
 /// </summary>
 internal static class JsonInitializers
 {
     private const string AlreadyGenerated = "The generated code has created a property of the same type.";
+
+    /// <summary>The detached properties that were read for the objects that are not complete yet.</summary>
+    [ThreadStatic]
+    private static List<(object Target, int Index)>? _present;
+
+    /// <summary>Returns a scope that releases the incomplete objects of a read that fails.</summary>
+    public static ReadScope BeginRead() => new(_present?.Count ?? 0);
 
     /// <summary>Modifies metadata that is used only for reading.</summary>
     public static void Preserve(JsonTypeInfo type)
@@ -54,8 +62,8 @@ internal static class JsonInitializers
         return (target, value) => invoker.Invoke(target, value);
     }
 
-    // Metadata cannot replace a constructor that has parameters. A second object therefore supplies the initial values, which may depend
-    // on the arguments, and the serializer then sets the properties that the JSON object has.
+    // Metadata cannot replace a constructor that has parameters. If the JSON object lacks a property, a second object therefore supplies
+    // its initial value, which may depend on the arguments.
     private static void RestoreAfterConstruction(JsonTypeInfo type, ConstructorInfo constructor, List<JsonPropertyInfo> optional)
     {
         var parameters = type
@@ -64,39 +72,79 @@ internal static class JsonInitializers
             .Select(each => each.Get)
             .ToArray();
         var members = optional.ConvertAll(each => (Source: (PropertyInfo)each.AttributeProvider!, Set: CreateSetter(each)));
-        optional.ForEach(each => Detach(type, each));
-        var next = type.OnDeserializing;
-        type.OnDeserializing = target =>
+        foreach (var (index, property) in optional.Index())
         {
-            var arguments = new object?[parameters.Length];
-            for (var i = 0; i < arguments.Length; i++)
+            Detach(type, property, (target, value) =>
             {
-                arguments[i] = parameters[i]?.Invoke(target);
-            }
+                members[index].Set(target, value);
+                (_present ??= []).Add((target, index));
+            });
+        }
 
-            var initial = constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, arguments, null);
-            foreach (var (source, set) in members)
+        var next = type.OnDeserialized;
+        type.OnDeserialized = target =>
+        {
+            Span<bool> isPresent = stackalloc bool[members.Count];
+            TakePresent(target, isPresent);
+            if (isPresent.Contains(false) && TryConstruct(constructor, parameters, target) is { } initial)
             {
-                set(target, source.GetValue(initial));
+                for (var i = 0; i < members.Count; i++)
+                {
+                    if (!isPresent[i])
+                    {
+                        members[i].Set(target, members[i].Source.GetValue(initial));
+                    }
+                }
             }
 
             next?.Invoke(target);
         };
     }
 
+    private static void TakePresent(object target, Span<bool> isPresent)
+    {
+        isPresent.Clear();
+        for (var i = (_present?.Count ?? 0) - 1; i >= 0; i--)
+        {
+            if (ReferenceEquals(_present![i].Target, target))
+            {
+                isPresent[_present[i].Index] = true;
+                _present.RemoveAt(i);
+            }
+        }
+    }
+
+    // The original arguments are not available, and a constructor that decodes or hides one may reject the value of its property.
+    private static object? TryConstruct(ConstructorInfo constructor, Func<object, object?>?[] parameters, object target)
+    {
+        try
+        {
+            return constructor.Invoke(Array.ConvertAll(parameters, get => get?.Invoke(target)));
+        }
+        catch (TargetInvocationException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Moves a property's name to a copy that is set after the construction. The initializer still needs the original.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = AlreadyGenerated)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = AlreadyGenerated)]
-    private static void Detach(JsonTypeInfo type, JsonPropertyInfo property)
+    private static void Detach(JsonTypeInfo type, JsonPropertyInfo property, Action<object, object?> set)
     {
         // Adding a property binds it to the parameter with its name, so the copy gets the name only afterwards.
         var copy = type.CreateJsonPropertyInfo(property.PropertyType, $"\0{property.Name}");
         copy.Get = property.Get;
-        copy.Set = property.Set is null ? null : CreateSetter(property);
+        copy.Set = property.Set is null ? null : set;
         copy.CustomConverter = property.CustomConverter;
         copy.NumberHandling = property.NumberHandling;
         copy.IsSetNullable = property.IsSetNullable;
         type.Properties.Add(copy);
         (copy.Name, property.Name) = (property.Name, copy.Name);
+    }
+
+    internal readonly ref struct ReadScope(int start)
+    {
+        public void Dispose() => _present?.RemoveRange(start, _present.Count - start);
     }
 }

@@ -8,9 +8,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Barnabas.Client.Serialization;
 
 /// <summary>Serializes values as JSON, with one cached writer per thread. Immutable.</summary>
-/// <param name="type">The metadata.</param>
-/// <param name="isRequired">Selects further properties without which an object is unreadable, or is null.</param>
-internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyInfo>? isRequired = null) : ISerde<T?>
+internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
 {
     // Resolving metadata is slow, and an application may create a serde for each use.
     private static readonly ConditionalWeakTable<JsonTypeInfo<T>, JsonTypeInfo<T>> Adapted = [];
@@ -18,10 +16,10 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
-    private readonly JsonTypeInfo<T> _reading = isRequired is null
-        ? Adapted.GetOrAdd(type, static each => AdaptForReading(each, null))
-        : AdaptForReading(type, isRequired);
+    private readonly JsonTypeInfo<T> _reading = Adapted.GetOrAdd(type, AdaptForReading);
     private readonly byte[][] _names = GetPropertyNames(type);
+
+    public bool IgnoresCase => _reading.Options.PropertyNameCaseInsensitive;
 
     public bool Serialize(T? value, IBufferWriter<byte> output)
     {
@@ -48,6 +46,7 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
             return default;
         }
 
+        using var scope = JsonInitializers.BeginRead();
         var value = JsonSerializer.Deserialize(bytes, _reading);
         return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes)
             ? value
@@ -62,20 +61,20 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
     /// Returns the metadata for reading. With a generated context, it ignores the case of property names, because producers in other
     /// languages write camelCase, which the context would skip without an error.
     /// </summary>
-    private static JsonTypeInfo<T> AdaptForReading(JsonTypeInfo<T> type, Predicate<JsonPropertyInfo>? isRequired)
+    private static JsonTypeInfo<T> AdaptForReading(JsonTypeInfo<T> type)
     {
-        var ignoresCase = type.Options.PropertyNameCaseInsensitive;
-        if (type.OriginatingResolver is JsonSerializerContext && !ignoresCase)
+        if (type.OriginatingResolver is not JsonSerializerContext)
         {
-            // The first attempt fails if two properties of a type differ only in case.
-            return TryResolve(ignoresCase: true) ?? TryResolve(ignoresCase: false) ?? type;
+            return type;
         }
 
-        // Metadata that the application has built or changed by hand cannot be resolved again.
-        var isResolved = type.Options.IsReadOnly && type.Options.TryGetTypeInfo(typeof(T), out var cached) && cached == type;
-        return isResolved && (isRequired is not null || type.OriginatingResolver is JsonSerializerContext)
-            ? TryResolve(ignoresCase) ?? type
-            : type;
+        if (type.Options.PropertyNameCaseInsensitive)
+        {
+            return JsonCustomization.IsReproducible(type) ? TryResolve(ignoresCase: true) ?? type : type;
+        }
+
+        // The first attempt fails if two properties of a type differ only in case.
+        return TryResolve(ignoresCase: true) ?? TryResolve(ignoresCase: false) ?? type;
 
         JsonTypeInfo<T>? TryResolve(bool ignoresCase)
         {
@@ -84,9 +83,7 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
                 var options = new JsonSerializerOptions(type.Options)
                 {
                     PropertyNameCaseInsensitive = ignoresCase,
-                    TypeInfoResolver = type
-                        .Options.TypeInfoResolver?.WithAddedModifier(Require)
-                        .WithAddedModifier(JsonInitializers.Preserve),
+                    TypeInfoResolver = type.Options.TypeInfoResolver?.WithAddedModifier(JsonInitializers.Preserve),
                 };
                 options.MakeReadOnly();
                 return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
@@ -94,16 +91,6 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
             catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
             {
                 return null;
-            }
-        }
-
-        void Require(JsonTypeInfo each)
-        {
-            foreach (var property in each.Properties.Where(property => isRequired?.Invoke(property) == true))
-            {
-                // The serializer requires only a property with a setter, but never calls that of a constructor parameter.
-                property.Set ??= static (_, _) => { };
-                property.IsRequired = true;
             }
         }
     }
@@ -158,7 +145,7 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type, Predicate<JsonPropertyI
 
     private bool IsKnown(ref Utf8JsonReader reader)
     {
-        var ignoresCase = _reading.Options.PropertyNameCaseInsensitive;
+        var ignoresCase = IgnoresCase;
         foreach (var name in _names)
         {
             if (reader.ValueTextEquals(name) || (ignoresCase && Ascii.EqualsIgnoreCase(reader.ValueSpan, name)))

@@ -34,15 +34,16 @@ public sealed class MultiTypeSerde<TBase> : ISerde<TBase?>, IContextualSerialize
     }
 
     /// <summary>
-    /// Returns a serde that also has a type, under its default name. With a header, that is the name of the class without its namespace.
-    /// Otherwise, it is the full name of the Avro record or the Protobuf message, or the title of the JSON schema.
+    /// Returns a serde that also has a type, under its default name. With a header, that is the name of the class without its namespace,
+    /// such as <c>EnvelopeOfOrder</c> for a generic class. Otherwise, it is the full name of the Avro record or the Protobuf message, or
+    /// the title of the JSON schema.
     /// </summary>
     /// <inheritdoc cref="Add{T}(string, IDeserializer{T})"/>
     public MultiTypeSerde<TBase> Add<T>(IDeserializer<T?> serde)
         where T : class, TBase
     {
         ArgumentNullException.ThrowIfNull(serde);
-        var name = _header is null ? RequireSchema(serde).RecordType!.Name : typeof(T).Name;
+        var name = _header is null ? RequireSchema(serde).RecordType!.Name : TypeNames.Get(typeof(T));
         return name is not null
             ? Add(name, serde)
             : throw new ArgumentException(

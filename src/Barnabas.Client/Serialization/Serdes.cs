@@ -41,8 +41,8 @@ public static class Serdes
     /// Returns a UTF-8 JSON serde that uses source-generated metadata, as in <c>Serdes.Json(MyContext.Default.Order)</c>.
     /// </summary>
     /// <remarks>A null value is a null key or a tombstone, not the text <c>null</c>. Property names are matched without regard to case. An
-    /// object whose properties are all unknown fails with a <see cref="JsonException"/>. An absent property keeps its initial value.
-    /// </remarks>
+    /// object whose properties are all unknown fails with a <see cref="JsonException"/>. An absent property keeps its initial value. In a
+    /// positional <c>record struct</c>, that requires <c>[method: JsonConstructor]</c>.</remarks>
     public static ISerde<T?> Json<T>(JsonTypeInfo<T> type) => new JsonSerde<T>(type);
 
     /// <summary>
@@ -99,7 +99,8 @@ public static class Serdes
                 + $"or with Native AOT Serdes.Json(MyContext.Default.{typeof(T).Name})."
         );
 
-    private static object? Find(Type type) =>
+    /// <summary>Returns the built-in serde for a type, or null.</summary>
+    internal static object? Find(Type type) =>
         type switch
         {
             _ when type == typeof(string) => Text,

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using Avro;
 using Avro.Generic;
 using Barnabas.Client.Avro;
+using Barnabas.Client.JsonSchema;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Serialization;
 using Barnabas.Client.Tests.Consuming;
@@ -146,7 +147,7 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
     [InlineData("only the container", "container", false)]
     [InlineData("container before", "own", false)]
     [InlineData("container after", "container", false)]
-    [InlineData("builder without clients after", "other", true)]
+    [InlineData("builder without clients after", "own", true)]
     [InlineData("twice", "other", true)]
     public async Task Producer_uses_the_serde_of_its_builder_unless_that_is_missing_or_overridden(string setup, string expected, bool warns)
     {
@@ -171,27 +172,71 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
         await provider.GetRequiredService<IProducer<string, string>>().SendAsync(_topic, "k", "v");
 
         Assert.Equal(expected, Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value);
-        Assert.Equal(warns, _log.Any(line => line.Contains("uses the last one")));
+        Assert.Equal(warns, _log.Any(line => line.Contains("uses the last one") || line.Contains("later builder")));
         Assert.NotNull(provider.GetService<ISerde<string>>());
     }
 
-    [Fact]
-    public async Task Builder_without_a_serde_cannot_choose_between_two_registries()
+    [Theory, InlineData(true, false, false), InlineData(true, true, true), InlineData(false, false, true)]
+    public async Task Borrowed_schema_deserializer_of_another_cluster_or_registry_is_a_warning(bool isSameCluster, bool hasUrl, bool warns)
     {
         var services = CreateServices();
-        foreach (var port in (int[])[1, 2])
-        {
-            services
-                .AddBarnabas($"127.0.0.1:{port}")
-                .AddSchemaRegistry(options => options.Url = $"{broker.Url}/{port}")
-                .AddSchemaDeserializer(registry => registry.CreateAvroDeserializer())
-                .AddConsumer<string, GenericRecord>(serviceKey: port);
-        }
-
-        services.AddBarnabas(broker.BootstrapServers).AddConsumer<string, GenericRecord>();
+        services
+            .AddBarnabas(isSameCluster ? broker.BootstrapServers : $"localhost:{broker.Port}")
+            .AddSchemaRegistry(options => options.Url = broker.Url)
+            .AddSchemaDeserializer(registry => registry.CreateAvroDeserializer());
+        var borrower = services.AddBarnabas(broker.BootstrapServers).AddConsumer<string, GenericRecord>();
+        _ = hasUrl ? borrower.AddSchemaRegistry(options => options.Url = $"{broker.Url}/other") : null;
         await using var provider = services.BuildServiceProvider();
-        var error = Assert.Throws<InvalidOperationException>(provider.GetRequiredService<Consumer<string, GenericRecord>>);
-        Assert.Contains("different schema registries", error.Message);
+
+        provider.GetRequiredService<Consumer<string, GenericRecord>>();
+
+        Assert.Equal(warns, _log.Any(line => line.Contains("of another cluster or schema registry")));
+    }
+
+    [Fact]
+    public async Task Schema_serde_for_a_built_in_type_is_not_borrowed()
+    {
+        var services = CreateServices();
+        services
+            .AddBarnabas(broker.BootstrapServers)
+            .AddSchemaRegistry(options => (options.Url, options.Timeout) = (broker.Url, Polling.Limit))
+            .AddSchemaSerde((registry, token) => registry.CreateAvroPrimitiveSerdeAsync<string>(_topic, cancellationToken: token));
+        services.AddBarnabas(broker.BootstrapServers).AddProducer<string, string>();
+        await using var provider = services.BuildServiceProvider();
+
+        await provider.GetRequiredService<IProducer<string, string>>().SendAsync(_topic, "k", "v");
+
+        Assert.Equal("v", Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value);
+    }
+
+    [Fact]
+    public async Task Two_schemas_of_one_class_are_a_warning_for_consumers_and_an_error_for_producers()
+    {
+        await Hosts.StopAsync(await StartHostAsync((barnabas, key) => barnabas.AddConsumer<string, Payment>(serviceKey: key), true));
+        Assert.Contains(_log, line => line.Contains("uses the last one"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            StartHostAsync((barnabas, key) => barnabas.AddProducer<string, Payment>(serviceKey: key), false)
+        );
+
+        async Task<Microsoft.Extensions.Hosting.IHost> StartHostAsync(Action<BarnabasBuilder, string> addClient, bool isConsumer)
+        {
+            var host = await Hosts.StartAsync(broker.Port, (services, barnabas) =>
+            {
+                CreateServices(services);
+                barnabas.AddSchemaRegistry(options => (options.Url, options.Timeout) = (broker.Url, Polling.Limit));
+                foreach (var key in (string[])["eu", "us"])
+                {
+                    var schema = new SchemaDefinition(SchemaFormat.Json, $$"""{"description":"{{key}}"}""");
+                    barnabas.AddSchemaSerde(
+                        (registry, token) =>
+                            registry.CreateJsonSerdeAsync(_topic + key, PaymentJson.Default.Payment, schema, cancellationToken: token)
+                    );
+                    addClient(barnabas, key);
+                }
+            });
+            _ = isConsumer ? host.Services.GetRequiredKeyedService<Consumer<string, Payment>>("eu") : null;
+            return host;
+        }
     }
 
     [Fact]

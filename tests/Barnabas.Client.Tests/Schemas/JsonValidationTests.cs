@@ -93,7 +93,6 @@ public sealed class JsonValidationTests(RegistryBroker broker)
         var serde = await CreateAsync(PaymentJson.Default.Payment, """{"properties":{"Amount":{}},"required":["OrderId"]}""");
 
         Assert.Equal(new("42", 0), serde.Deserialize(Frame(serde.SchemaId, [.. """{"OrderId":"42"}"""u8]), false));
-        Assert.Throws<JsonException>(() => serde.Deserialize(Frame(serde.SchemaId, [.. """{"Amount":1}"""u8]), false));
     }
 
     [Fact]
@@ -154,22 +153,19 @@ public sealed class JsonValidationTests(RegistryBroker broker)
     }
 
     [Fact]
-    public async Task Value_that_breaks_the_derived_schema_is_rejected_unless_validation_is_off()
+    public async Task Value_that_breaks_a_derived_schema_is_one_warning_and_a_selected_schema_rejects_it()
     {
-        var serde = await _registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel);
-        var lenient = await _registry.CreateJsonSerdeAsync(
-            _subject,
-            ParcelJson.Default.Parcel,
-            new SchemaSerdeOptions { ValidateJson = false }
-        );
+        List<string> warnings = [];
+        using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, OnWarning = warnings.Add });
+        var derived = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel);
+        var selected = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, Latest);
+        var lenient = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, Latest with { ValidateJson = false });
         var parcel = new Parcel("tea", new(null!));
 
-        Assert.Contains(
-            "$.To.City is null, but the schema allows string",
-            Assert.Throws<JsonException>(() => Serialize(serde, parcel)).Message
-        );
-        Assert.Equal(parcel, serde.Deserialize(Serialize(lenient, parcel), false));
-        Assert.Equal(Serialize(lenient, new("tea", new("Oslo"))), Serialize(serde, new("tea", new("Oslo"))));
+        Assert.Equal(Serialize(lenient, parcel), Serialize(derived, parcel));
+        Assert.Equal(parcel, derived.Deserialize(Serialize(derived, parcel), false));
+        Assert.Contains("$.To.City is null, but the schema allows string", Assert.Single(warnings));
+        Assert.Matches("City is null.*ValidateJson", Assert.Throws<JsonException>(() => Serialize(selected, parcel)).Message);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using Barnabas.Client.Avro;
 using Barnabas.Client.JsonSchema;
 using Barnabas.Client.Protobuf;
 using Barnabas.Client.SchemaRegistry;
+using Google.Protobuf.WellKnownTypes;
 using Shop;
 
 namespace Barnabas.Client.Tests.Schemas;
@@ -80,6 +81,22 @@ public sealed class VersionSelectionTests(RegistryBroker broker)
 
         Assert.Equal(id, (await registry.CreateProtobufSerdeAsync<Sale>(_subject, Latest)).SchemaId);
         Assert.Contains("lacks the field shop.Sale.items", Assert.Single(warnings));
+    }
+
+    [Fact]
+    public async Task Protobuf_serde_accepts_a_wider_field_and_rejects_a_narrower_one()
+    {
+        await RegisterAsync(
+            SchemaFormat.Protobuf,
+            """
+            syntax = "proto3"; package google.protobuf;
+            message Int32Value { int64 value = 1; } message Int64Value { int32 value = 1; } message UInt32Value { int32 value = 1; }
+            """
+        );
+
+        await _registry.CreateProtobufSerdeAsync<Int32Value>(_subject, Latest);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<Int64Value>(_subject, Latest));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<UInt32Value>(_subject, Latest));
     }
 
     private Task<int> RegisterAsync(SchemaFormat format, string text) => _registry.RegisterAsync(_subject, new(format, text));

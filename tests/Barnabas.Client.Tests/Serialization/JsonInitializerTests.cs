@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.Serialization;
 using static Barnabas.Client.Tests.Schemas.RegistryBroker;
 
@@ -42,6 +43,47 @@ public sealed partial class JsonInitializerTests
     [Fact]
     public void Accessor_with_a_body_receives_only_the_value_that_was_read() =>
         Assert.Equal(2, Serdes.Json(Context.Default.Guarded).Deserialize("""{"Item":"a","Count":2}"""u8, false)!.Count);
+
+    [Fact]
+    public void Constructor_runs_again_only_for_an_absent_property_and_may_then_fail()
+    {
+        var serde = Serdes.Json(Context.Default.Encoded);
+        var before = Encoded.Constructions;
+
+        var complete = serde.Deserialize("""{"Token":"aGVsbG8=","Kind":"k"}"""u8, false)!;
+
+        Assert.Equal(("hello", "k", 1), (complete.Token, complete.Kind, Encoded.Constructions - before));
+        Assert.Equal("hello", serde.Deserialize("""{"Token":"aGVsbG8="}"""u8, false)!.Token);
+    }
+
+    [Fact]
+    public void Options_that_are_not_read_only_keep_initial_values_and_changes_by_hand()
+    {
+        var changed = Resolve();
+        changed.Properties.Single(each => each.Name == "currency").Name = "unit";
+
+        Assert.Equal("EUR", Serdes.Json(Resolve()).Deserialize("""{"item":"a"}"""u8, false)!.Currency);
+        Assert.Equal("NOK", Serdes.Json(changed).Deserialize("""{"item":"a","unit":"NOK"}"""u8, false)!.Currency);
+
+        static JsonTypeInfo<Plain> Resolve() =>
+            (JsonTypeInfo<Plain>)
+                new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = Context.Default }.GetTypeInfo(typeof(Plain));
+    }
+
+    internal sealed class Encoded
+    {
+        public Encoded(string token)
+        {
+            Constructions++;
+            Token = Encoding.UTF8.GetString(Convert.FromBase64String(token));
+        }
+
+        public static int Constructions { get; private set; }
+
+        public string Token { get; }
+
+        public string? Kind { get; init; }
+    }
 
     internal sealed record Guarded(string Item)
     {
@@ -97,6 +139,7 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
+    [JsonSerializable(typeof(Encoded))]
     [JsonSerializable(typeof(Guarded))]
     [JsonSerializable(typeof(Plain))]
     [JsonSerializable(typeof(Positional))]
