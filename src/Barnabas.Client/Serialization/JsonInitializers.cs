@@ -7,8 +7,8 @@ namespace Barnabas.Client.Serialization;
 
 /// <summary>
 /// Keeps the initial value of an <c>init</c> property that a JSON object lacks. Generated code assigns every such property in an object
-/// initializer, and so replaces that value with zero or null. It also preserves the members that this class invokes. Each thread owns
-/// the state of its reads, which are synchronous.
+/// initializer, and so replaces that value with zero or null. It also preserves the members that this class invokes. Thread-safe,
+/// because reads are synchronous and each thread has its own state.
 /// </summary>
 internal static class JsonInitializers
 {
