@@ -206,7 +206,7 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
 
         await provider.GetRequiredService<IProducer<string, string>>().SendAsync(_topic, "k", "v");
 
-        Assert.Equal("v", Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value);
+        Assert.Equal("v", Uri.EscapeDataString(Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value!));
     }
 
     [Fact]
