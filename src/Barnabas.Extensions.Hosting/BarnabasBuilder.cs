@@ -460,7 +460,7 @@ public sealed class BarnabasBuilder
             var options = new HandlingOptions(consumer, ForwardingSettings.CreateOptions(_serdes.Configuration, consumer, logger));
             consumer.GroupId = groupId;
             configure?.Invoke(options);
-            options.DrainTimeout ??= HostShutdown.GetDrainTimeout(services);
+            options.DrainTimeout ??= HostShutdown.GetDrainTimeout(_services, services);
             var deserializer = new RecordDeserializer<TKey, TValue>(
                 keys.FindDeserializer(services, logger) ?? Serdes.For<TKey>(),
                 values.FindDeserializer(services, logger) ?? Serdes.For<TValue>()
