@@ -211,20 +211,15 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             })
         );
 
-    /// <summary>
-    /// Notes that the application wants records, unless all its handlers are busy. Parked data must not keep records from idle handlers.
-    /// </summary>
+    /// <summary>Fetches what fits, and notes that the application wants records, unless all its handlers are busy.</summary>
     public void OnDemand()
     {
         if (Handlers is not { HasIdleHandler: false })
         {
             Group?.OnRead();
-            if (Buffer.HasWaiter)
-            {
-                _parked.Evict();
-            }
         }
 
+        _parked.EvictIfStalled();
         _fetcher.SendFetches();
     }
 
@@ -793,11 +788,17 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private (long IdleMs, string Activity) GetReaderStatus()
     {
+        if (Handlers is { HasIdleHandler: false })
+        {
+            // Handlers are canceled after the poll interval. The member leaves only if none of them returns soon afterwards.
+            var busyMs = ClientPlatform.NowMs - Handlers.LastAttemptMs;
+            return (busyMs >= Settings.MaxPollIntervalMs * 5L / 4 ? busyMs : 0, "all handlers have been busy");
+        }
+
         var idleMs =
             ClientPlatform.NowMs - Math.Max(Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs), Handlers?.LastAttemptMs ?? 0);
-        return Handlers is { IsSaturated: true } ? (ClientPlatform.NowMs - Handlers.LastAttemptMs, "all handlers have been busy")
-            : Buffer.Current is { Run: var run }
-                ? (idleMs, $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress")
+        return Buffer.Current is { Run: var run }
+            ? (idleMs, $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress")
             : (Buffer.HasWaiter ? 0 : idleMs, "no record was requested");
     }
 

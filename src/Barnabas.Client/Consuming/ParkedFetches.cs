@@ -1,3 +1,4 @@
+using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
 using Barnabas.Client.Consuming.Offsets;
 
@@ -15,7 +16,13 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     /// <summary>An estimate of the memory that an entry needs in addition to its batches.</summary>
     private const int OverheadBytes = 256;
 
+    /// <summary>Long enough that partitions with progress take turns in the budget instead of being fetched twice.</summary>
+    private const int MaxStallMs = 1000;
+
     private readonly Dictionary<PartitionRun, Backlog> _runs = [];
+
+    // When the size last reached the budget.
+    private long _filledMs;
 
     /// <summary>The size of the parked data.</summary>
     public long Bytes { get; private set; }
@@ -97,23 +104,27 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     }
 
     /// <summary>
-    /// Drops the largest backlogs until a quarter of the budget is free for other partitions. Their data is fetched again when their runs
-    /// are no longer throttled.
+    /// Drops the parked data if it has filled the budget for too long, so that blocked partitions cannot stop the fetching of the others.
+    /// The data is fetched again when its runs are no longer throttled.
     /// </summary>
-    public void Evict()
+    public void EvictIfStalled()
     {
-        while (Bytes > budgetBytes / 4 * 3)
+        if (Bytes < budgetBytes || ClientPlatform.NowMs - _filledMs < MaxStallMs)
         {
-            var backlog = _runs.Values.MaxBy(each => each.Bytes)!;
+            return;
+        }
+
+        foreach (var backlog in _runs.Values)
+        {
             while (backlog.Data.Last?.Value is { } last)
             {
                 backlog.Data.RemoveLast();
                 Count(backlog, -GetSize(last));
                 backlog.Partition.FetchAgain(last);
+                backlog.IsEvicted = true;
                 fetcher.Release(last);
             }
 
-            backlog.IsEvicted = true;
             UpdateHold(backlog);
         }
     }
@@ -122,6 +133,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
 
     private void Count(Backlog backlog, long bytes)
     {
+        _filledMs = Bytes < budgetBytes ? ClientPlatform.NowMs : _filledMs;
         backlog.Bytes += bytes;
         Bytes += bytes;
     }

@@ -48,17 +48,23 @@ internal sealed class HandlerScheduler : IDisposable
     /// </summary>
     public long LastAttemptMs { get; set; }
 
-    /// <summary>Whether all handlers are busy, and large records have exceeded the quotas so far that nothing should be fetched.</summary>
-    public bool IsFull => !HasIdleHandler && Volatile.Read(ref _bytes) >= _core.Settings.MaxBufferedBytes;
-
-    /// <summary>Whether all handlers are busy, and records pile up.</summary>
-    public bool IsSaturated
+    /// <summary>
+    /// Whether all handlers are busy, and large records have exceeded the quotas so far that nothing should be fetched. Blocked partitions
+    /// do not count, because they may never release their memory.
+    /// </summary>
+    public bool IsFull
     {
         get
         {
+            var budget = _core.Settings.MaxBufferedBytes;
+            if (HasIdleHandler || Volatile.Read(ref _bytes) < budget)
+            {
+                return false;
+            }
+
             lock (_lock)
             {
-                return !HasIdleHandler && _partitions.Values.Any(lanes => lanes.PendingCount > 0);
+                return _partitions.Values.Sum(lanes => lanes.IsBlocked ? 0 : lanes.Bytes) >= budget;
             }
         }
     }

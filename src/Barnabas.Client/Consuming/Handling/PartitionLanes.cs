@@ -48,6 +48,9 @@ internal sealed class PartitionLanes(PartitionRun run, int maxAdmitted)
     /// <summary>Whether the application has paused the partition.</summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>Whether the partition is paused, or has a failing record.</summary>
+    public bool IsBlocked => IsPaused || _admitted + _pending.Count < _queued;
+
     /// <summary>Whether the next record of the log is unreadable, which is reported when all earlier records are handled.</summary>
     public bool PrecedesUnreadable { get; set; }
 

@@ -112,7 +112,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             watchdog.Check(core.Group is null ? long.MaxValue : timeoutMs);
         }
 
-        // The read loop requests nothing while it waits, although the handlers may have become idle since its last request.
+        // The read loop requests nothing while it waits, although handlers may have become idle, or fetching may have stalled.
         if (core.Buffer.HasWaiter)
         {
             core.OnDemand();

@@ -58,19 +58,58 @@ public sealed class BackpressureTests(BrokersFixture brokers)
         Assert.InRange(decoded!.Value, 2, 6);
     }
 
-    [Fact]
-    public async Task Member_whose_handlers_all_hang_leaves_its_group_although_records_keep_arriving()
+    /// <summary>Small records fill the buffer with parked data, and large ones with decoded records.</summary>
+    [Theory]
+    [InlineData(40, 1000)]
+    [InlineData(1, BufferBytes / 4)]
+    [Trait("Category", "Slow")]
+    public async Task Failing_attempts_that_occupy_all_handlers_do_not_stop_the_fetching_of_another_partition(int records, int valueBytes)
     {
-        WrittenRecords.Write(_port, _topic, 0, Enumerable.Repeat("v", 40));
+        for (var partition = 1; partition < Partitions; partition++)
+        {
+            WrittenRecords.Write(_port, _topic, partition, Enumerable.Repeat(new string('v', valueBytes), records));
+        }
+
+        await using var consumer = Subscribe(_port);
+        var failing = new ConcurrentDictionary<int, bool>();
+        var handling = consumer.HandleAsync(
+            async (record, cancellationToken) =>
+            {
+                if (record.Partition.Partition > 0 && !_released.Task.IsCompleted)
+                {
+                    failing[record.Partition.Partition] = true;
+                    await Task.Delay(5, cancellationToken);
+                    throw new TimeoutException();
+                }
+
+                Interlocked.Increment(ref _handled);
+            },
+            concurrency: 1,
+            (_, _, _) => new(TimeSpan.Zero)
+        );
+        Polling.Until(() => failing.Count == Partitions - 1);
+        WrittenRecords.Write(_port, _topic, 0, "healthy");
+        Polling.Until(() => Volatile.Read(ref _handled) == 1);
+        await FinishAsync(consumer, handling, 1 + ((Partitions - 1) * records));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Member_whose_handlers_all_hang_leaves_its_group(bool recordsKeepArriving)
+    {
+        var written = 0;
+        Write();
         await using var consumer = Subscribe(_port, options => (options.MaxPollIntervalMs, options.BufferBytes) = (500, 64 << 20));
         var handling = consumer.HandleAsync(HandleAsync, concurrency: 1);
-        var partition = 0;
         await Polling.Until(
             () => _warnings.Any(warning => warning.Contains("leaves its group until")),
-            () => WrittenRecords.Write(_port, _topic, partition++ % Partitions, "v")
+            recordsKeepArriving ? Write : () => Thread.Sleep(10)
         );
         Polling.Until(() => consumer.Assignment.Count == 0);
-        await FinishAsync(consumer, handling, 40 + partition);
+        await FinishAsync(consumer, handling, written);
+
+        void Write() => WrittenRecords.Write(_port, _topic, written++ % Partitions, "v");
     }
 
     [Fact]
