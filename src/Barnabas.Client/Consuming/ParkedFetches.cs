@@ -17,7 +17,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     private const int OverheadBytes = 256;
 
     /// <summary>Long enough that partitions with progress take turns in the budget instead of being fetched twice.</summary>
-    private const int MaxStallMs = 1000;
+    private const int MaxStallMs = 2000;
 
     private readonly Dictionary<PartitionRun, Backlog> _runs = [];
 
@@ -104,8 +104,8 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     }
 
     /// <summary>
-    /// Drops the parked data if it has filled the budget for too long, so that blocked partitions cannot stop the fetching of the others.
-    /// The data is fetched again when its runs are no longer throttled.
+    /// Frees a quarter of the budget if parked data has filled it for too long, so that blocked partitions cannot stop the fetching of the
+    /// others. The dropped data is fetched again when its runs are no longer throttled.
     /// </summary>
     public void EvictIfStalled()
     {
@@ -114,7 +114,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
             return;
         }
 
-        foreach (var backlog in _runs.Values)
+        foreach (var backlog in _runs.Values.OrderByDescending(each => each.Bytes).TakeWhile(_ => Bytes > budgetBytes / 4 * 3))
         {
             while (backlog.Data.Last?.Value is { } last)
             {
