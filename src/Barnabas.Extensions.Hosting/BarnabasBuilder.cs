@@ -457,7 +457,7 @@ public sealed class BarnabasBuilder
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
             var consumer = _settings.CreateConsumerOptions(logger);
-            var options = new HandlingOptions(consumer, ForwardingSettings.CreateOptions(_serdes.Configuration, consumer, logger));
+            var options = new HandlingOptions(consumer, ForwardingSettings.CreateOptions(_serdes.Configuration, logger));
             consumer.GroupId = groupId;
             configure?.Invoke(options);
             options.DrainTimeout ??= HostShutdown.GetDrainTimeout(_services, services);

@@ -43,7 +43,7 @@ internal sealed class ForwardingCheck(ForwardingProducers producers, ForwardingT
         {
             var probes = await Task.WhenAll(targets.Select(target => producers.ProbeAsync(target, _stop.Token))).ConfigureAwait(false);
             var problems = new List<string>();
-            foreach (var (target, probe) in targets.Zip(probes).Where(each => each.Second.Problem is not null))
+            foreach (var (target, probe) in targets.Zip(probes.Select(best => best[0])).Where(each => each.Second.Problem is not null))
             {
                 var topic = target.Topic ?? "its schedule topics";
 

@@ -31,31 +31,33 @@ internal sealed class ForwardingProducers : IAsyncDisposable
     /// <exception cref="BarnabasException">The send failed.</exception>
     public async Task SendAsync(ForwardingTarget target, Func<RawProducer, Task> send, CancellationToken cancellationToken)
     {
-        if (!_selected.TryGetValue(target, out var route))
+        var routes =
+            _selected.TryGetValue(target, out var selected) ? [selected]
+            : GetCandidates(target) is [var only] ? [only]
+            : Array.ConvertAll(await ProbeAsync(target, cancellationToken).ConfigureAwait(false), probe => probe.Route);
+        foreach (var route in routes)
         {
-            route = _selected[target] = GetCandidates(target) is [var only]
-                ? only
-                : (await ProbeAsync(target, cancellationToken).ConfigureAwait(false)).Route;
-        }
-
-        try
-        {
-            await send(route.Producer).ConfigureAwait(false);
-        }
-        catch (BarnabasException error) when (IsFromMirrorTopic(error) && route.HasConsumerAddress && FindRemoteRoute() is { } source)
-        {
-            // The consumer reads a read-only mirror, which receives its records through the source cluster.
-            await send(source.Producer).ConfigureAwait(false);
-        }
-        catch (BarnabasException error) when (error.Error != ErrorCode.MessageTooLarge)
-        {
-            _selected.TryRemove(target, out _);
-            throw;
+            try
+            {
+                await SendAsync(route, send).ConfigureAwait(false);
+                _selected[target] = route;
+                return;
+            }
+            catch (BarnabasException error)
+                when (route != routes[^1] && error.Error is ErrorCode.TopicAuthorizationFailed or ErrorCode.UnknownTopicOrPartition)
+            {
+                // No probe can tell which route may create a missing topic.
+            }
+            catch (BarnabasException error) when (error.Error != ErrorCode.MessageTooLarge)
+            {
+                _selected.TryRemove(target, out _);
+                throw;
+            }
         }
     }
 
-    /// <summary>Returns the first route that can write the topic, or else the one that comes closest.</summary>
-    public async Task<TopicProbe> ProbeAsync(ForwardingTarget target, CancellationToken cancellationToken)
+    /// <summary>Returns the first route that can write the topic, or else those that come closest, in the order of preference.</summary>
+    public async Task<TopicProbe[]> ProbeAsync(ForwardingTarget target, CancellationToken cancellationToken)
     {
         var probes = new List<TopicProbe>();
         foreach (var route in GetCandidates(target))
@@ -75,7 +77,8 @@ internal sealed class ForwardingProducers : IAsyncDisposable
             }
         }
 
-        return probes.MinBy(probe => probe.Access)!;
+        var best = probes.Min(probe => probe.Access);
+        return [.. probes.Where(probe => probe.Access == best)];
     }
 
     public async ValueTask DisposeAsync()
@@ -89,6 +92,19 @@ internal sealed class ForwardingProducers : IAsyncDisposable
     // A full schedule topic returns the same error code.
     private static bool IsFromMirrorTopic(BarnabasException error) =>
         error.Error == ErrorCode.PolicyViolation && error.Message.Contains("belongs to the mirror", StringComparison.Ordinal);
+
+    private async Task SendAsync(ForwardingRoute route, Func<RawProducer, Task> send)
+    {
+        try
+        {
+            await send(route.Producer).ConfigureAwait(false);
+        }
+        catch (BarnabasException error) when (IsFromMirrorTopic(error) && route.HasConsumerAddress && FindRemoteRoute() is { } source)
+        {
+            // The consumer reads a read-only mirror, which receives its records through the source cluster.
+            await send(source.Producer).ConfigureAwait(false);
+        }
+    }
 
     private ForwardingRoute? FindRemoteRoute() => Routes.FirstOrDefault(route => !route.HasConsumerAddress);
 

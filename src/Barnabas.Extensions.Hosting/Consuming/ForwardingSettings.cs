@@ -20,16 +20,11 @@ internal sealed record ForwardingSettings(
 )
 {
     /// <summary>
-    /// Returns the initial value of <see cref="HandlingOptions.Producer"/>. An address and credentials that the producer only shares with
-    /// the consumer are left empty. They then follow the consumer's code, and never reach an address that the producer's code sets.
+    /// Returns the initial value of <see cref="HandlingOptions.Producer"/>. An address and credentials that the producer only inherits are
+    /// left empty. They then follow the consumer's code, and never reach an address that the producer's code sets.
     /// </summary>
-    public static ProducerOptions CreateOptions(ClusterConfiguration configuration, ConsumerOptions consumer, ILogger logger)
-    {
-        var options = configuration.Settings.CreateProducerOptions(logger);
-        return configuration.HasProducerConnection || !UsesServers(options, consumer)
-            ? options
-            : configuration.WithoutConnection.CreateProducerOptions(logger);
-    }
+    public static ProducerOptions CreateOptions(ClusterConfiguration configuration, ILogger logger) =>
+        (configuration.HasProducerConnection ? configuration.Settings : configuration.WithoutConnection).CreateProducerOptions(logger);
 
     /// <summary>Combines the final options of a hosted consumer.</summary>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
@@ -44,11 +39,19 @@ internal sealed record ForwardingSettings(
                 return new(CreateProducerSettings(producer), producer.ToConnectionSettings(), own, Common: null);
             }
 
-            CompleteSecurity(producer, consumer.Security);
+            // If the Consumer section names another cluster, the common settings describe that of the dead letters.
             var configured = configuration.Settings.CreateConsumerOptions(NullLogger.Instance);
+            var common = configuration.Settings.CreateProducerOptions(NullLogger.Instance);
+            if (producer.BootstrapServers.Length == 0 && !UsesServers(common, configured) && !UsesServers(common, consumer))
+            {
+                CompleteSecurity(producer, common.Security);
+                return new(CreateProducerSettings(producer), Inherit(producer, common.ToConnectionSettings(), common), own, Common: null);
+            }
+
+            CompleteSecurity(producer, consumer.Security);
             var preferred = Inherit(producer, own, configured);
             var inherits = producer.BootstrapServers.Length == 0 && !HasSaslSecret(producer.Security) && !HasCertificate(producer.Security);
-            return new(CreateProducerSettings(producer), preferred, own, inherits ? FindCommon(configuration, consumer) : null);
+            return new(CreateProducerSettings(producer), preferred, own, inherits ? FindCommon(common, consumer) : null);
         }
         catch (ArgumentException error)
         {
@@ -97,26 +100,26 @@ internal sealed record ForwardingSettings(
         }
     }
 
-    /// <summary>Returns the consumer's connection, with the credentials and settings that the producer has for itself.</summary>
-    private static ConnectionSettings Inherit(ProducerOptions producer, ConnectionSettings consumer, ConsumerOptions configured)
+    /// <summary>Returns an inherited connection, with the credentials and settings that the producer has for itself.</summary>
+    private static ConnectionSettings Inherit(ProducerOptions producer, ConnectionSettings inherited, ClientOptions configured)
     {
         var security = producer.Security;
-        return consumer with
+        return inherited with
         {
-            Tls = HasCertificate(security) ? security.ToTls(producer.Warn) : consumer.Tls,
-            Sasl = HasSaslSecret(security) ? security.ToSasl() : consumer.Sasl,
-            ClientId = Select(options => options.ClientId, consumer.ClientId),
-            RequestTimeoutMs = Select(options => options.RequestTimeoutMs, consumer.RequestTimeoutMs),
-            ConnectTimeoutMs = Select(options => options.ConnectTimeoutMs, consumer.ConnectTimeoutMs),
-            MaxIdleMs = Select(options => options.MaxConnectionIdleMs, consumer.MaxIdleMs),
-            ReconnectBackoffMs = Select(options => options.ReconnectBackoffMs, consumer.ReconnectBackoffMs),
-            RetryBackoffMs = Select(options => options.RetryBackoffMs, consumer.RetryBackoffMs),
-            MaxBackoffMs = Select(options => options.MaxBackoffMs, consumer.MaxBackoffMs),
-            MaxMetadataAgeMs = Select(options => options.MaxMetadataAgeMs, consumer.MaxMetadataAgeMs),
-            AllowsRebootstrap = Select(options => options.AllowsRebootstrap, consumer.AllowsRebootstrap),
+            Tls = HasCertificate(security) ? security.ToTls(producer.Warn) : inherited.Tls,
+            Sasl = HasSaslSecret(security) ? security.ToSasl() : inherited.Sasl,
+            ClientId = Select(options => options.ClientId, inherited.ClientId),
+            RequestTimeoutMs = Select(options => options.RequestTimeoutMs, inherited.RequestTimeoutMs),
+            ConnectTimeoutMs = Select(options => options.ConnectTimeoutMs, inherited.ConnectTimeoutMs),
+            MaxIdleMs = Select(options => options.MaxConnectionIdleMs, inherited.MaxIdleMs),
+            ReconnectBackoffMs = Select(options => options.ReconnectBackoffMs, inherited.ReconnectBackoffMs),
+            RetryBackoffMs = Select(options => options.RetryBackoffMs, inherited.RetryBackoffMs),
+            MaxBackoffMs = Select(options => options.MaxBackoffMs, inherited.MaxBackoffMs),
+            MaxMetadataAgeMs = Select(options => options.MaxMetadataAgeMs, inherited.MaxMetadataAgeMs),
+            AllowsRebootstrap = Select(options => options.AllowsRebootstrap, inherited.AllowsRebootstrap),
         };
 
-        T Select<T>(Func<ClientOptions, T> get, T inherited) => Equals(get(producer), get(configured)) ? inherited : get(producer);
+        T Select<T>(Func<ClientOptions, T> get, T fallback) => Equals(get(producer), get(configured)) ? fallback : get(producer);
     }
 
     /// <summary>Gives the producer the mechanism and the trusted CAs of the listener that both clients use.</summary>
@@ -143,9 +146,8 @@ internal sealed record ForwardingSettings(
         }
     }
 
-    private static ConnectionSettings? FindCommon(ClusterConfiguration configuration, ConsumerOptions consumer)
+    private static ConnectionSettings? FindCommon(ProducerOptions common, ConsumerOptions consumer)
     {
-        var common = configuration.Settings.CreateProducerOptions(NullLogger.Instance);
         var (mine, theirs) = (common.Security, consumer.Security);
         var isOtherPrincipal =
             (

@@ -150,6 +150,56 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
     }
 
     [Fact]
+    public async Task Address_in_code_receives_no_common_credentials_although_the_consumer_has_its_own_address()
+    {
+        await using var other = await EmbeddedBroker.StartAsync();
+        BrokersFixture.CreateTopic(other.Port, _dead);
+        var host = await StartAsync(
+            _saslPort,
+            options => options.Producer.BootstrapServers = other.BootstrapServers,
+            ("sasl.mechanism", "SCRAM-SHA-256"),
+            ("sasl.username", SecureListeners.User),
+            ("sasl.password", SecureListeners.Password),
+            ("Consumer:BootstrapServers", $"localhost:{_saslPort}")
+        );
+        await AssertForwardedAsync(host, other.Port);
+    }
+
+    [Fact]
+    public async Task Dead_letters_go_to_the_common_cluster_if_the_consumer_section_names_another()
+    {
+        await using var common = await EmbeddedBroker.StartAsync();
+        BrokersFixture.CreateTopic(common.Port, _dead);
+        var host = await StartAsync(common.Port, _ => { }, ("Consumer:BootstrapServers", broker.Broker.BootstrapServers));
+        await AssertForwardedAsync(host, common.Port);
+    }
+
+    [Fact]
+    public async Task Common_principal_creates_the_dead_letter_topic_that_the_consumer_may_only_read()
+    {
+        var dead = _dead + ".new";
+        await broker.Admin.Acls.AddAsync([
+            new Acl(AclResource.Topic, dead, "User:me", AclOperation.Read),
+            new Acl(AclResource.Topic, dead, "User:writer", AclOperation.All),
+        ]);
+        var host = await StartAsync(
+            _saslPort,
+            options =>
+            {
+                SetScram(options.Consumer.Security, SecureListeners.User);
+                options.DeadLetterTopic = dead;
+            },
+            ("sasl.mechanism", "SCRAM-SHA-256"),
+            ("sasl.username", "writer"),
+            ("sasl.password", SecureListeners.Password)
+        );
+        await Hosts.WriteAsync(_port, _input, ("k", "bad"));
+        await Polling.Until(async () => (await broker.Admin.Topics.ListAsync()).Any(topic => topic.Name == dead));
+        await Polling.Until(() => TopicReader.ReadAll(_port, dead).Count == 1, () => Task.Delay(10));
+        await Hosts.StopAsync(host);
+    }
+
+    [Fact]
     public async Task Dead_letters_stay_in_the_common_cluster_if_only_that_has_their_topic_and_retries_do_not()
     {
         await using var common = await EmbeddedBroker.StartAsync();
