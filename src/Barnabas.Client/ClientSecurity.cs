@@ -197,6 +197,9 @@ public sealed class ClientSecurity
     /// </summary>
     internal OrderedDictionary<string, string?> SaslErrors { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Whether the configuration has an empty protocol, which may be a variable that was left unset by mistake.</summary>
+    internal bool HasEmptyProtocol { get; set; }
+
     internal TlsProperties Tls { get; } = new();
 
     internal Func<string, SslClientAuthenticationOptions>? ToTls(Action<string>? warn = null)
@@ -222,6 +225,9 @@ public sealed class ClientSecurity
         {
             _ when (Sasl != SaslMechanism.None || NeedsSasl != false)
                     && SaslErrors.Values.OfType<string>().FirstOrDefault() is { } problem => throw new ArgumentException(problem),
+            not SaslMechanism.None when HasEmptyProtocol && NeedsSasl is null && !UseTls => throw new ArgumentException(
+                "SecurityProtocol is empty, so the credentials would be sent without TLS. Set it to SaslSsl, SaslPlaintext or Plaintext"
+            ),
             SaslMechanism.None => NeedsSasl == true
                 ? throw new ArgumentException("security.protocol requires SASL: also set sasl.mechanism")
                 : null,

@@ -322,13 +322,14 @@ public sealed class ProducerOptions : ClientOptions
 
     private protected override void ReportProblems(Action<string> warn)
     {
-        if (ComesFromLibrdkafka && _keyHash is null && CustomPartitioner is null && !_hasWarnedOfMovingKeys)
+        if (ComesFromLibrdkafka && _keyHash is null && !_hasWarnedOfMovingKeys)
         {
             _hasWarnedOfMovingKeys = true;
             WarnAlways(
-                "most keys will move to another partition: these settings are for Confluent's client or librdkafka, which hash keys with "
-                    + "CRC-32, but this producer uses murmur2. To keep each key in its partition, set partitioner=consistent_random "
-                    + "(KeyHash = KeyHash.Crc32). To accept murmur2, set partitioner=murmur2_random"
+                "keys may move to other partitions: these settings look like those of Confluent's client or librdkafka, which hash keys "
+                    + "with CRC-32, but this producer's default is murmur2. If such a client wrote the topics, set "
+                    + "partitioner=consistent_random (KeyHash = KeyHash.Crc32). If Barnabas.Client or the Java client wrote them, or "
+                    + "if they are new, set partitioner=murmur2_random"
             );
         }
     }

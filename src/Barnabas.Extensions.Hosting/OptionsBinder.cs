@@ -151,6 +151,7 @@ internal static partial class OptionsBinder
         catch (ArgumentException) when (mayBeUnset && options.IsKnownKey(key))
         {
             // The key has no meaning for an empty value, so the option keeps its value.
+            options.Security.HasEmptyProtocol |= key == "security.protocol";
         }
     }
 

@@ -187,7 +187,7 @@ public sealed partial class ConfluentSettingsTests
     [GeneratedRegex(@"(^|\.)(ssl|sasl|https|security|auth)\.")]
     private static partial Regex SecurityKey();
 
-    [GeneratedRegex(@"(bootstrap\.servers|group\.id|\.url|\.client\.id|\.client\.secret)$")]
+    [GeneratedRegex(@"(bootstrap\.servers|security\.protocol|group\.id|\.url|\.client\.id|\.client\.secret)$")]
     private static partial Regex RequiredKey();
 
     [GeneratedRegex(@"^[a-z.]+: (('[^']*'|this value) is not supported: )?")]

@@ -12,7 +12,7 @@ namespace Barnabas.Client.Tests.Options;
 [Collection(BrokersCollection.Name)]
 public sealed class MigrationTests(BrokersFixture brokers)
 {
-    private const string MovingKeys = "most keys will move";
+    private const string MovingKeys = "keys may move";
 
     private string Servers => $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}";
 
@@ -61,13 +61,13 @@ public sealed class MigrationTests(BrokersFixture brokers)
         );
 
     [Fact]
-    public void Key_in_code_shows_librdkafka_and_a_custom_partitioner_ends_the_warning()
+    public void Key_in_code_shows_librdkafka_and_a_custom_partitioner_can_leave_keys_to_the_default()
     {
         KeyValuePair<string, string>[] settings = [new("metadata.broker.list", Servers)];
         Assert.Contains(MovingKeys, Assert.Single(GetWarnings(ProducerOptions.FromProperties(settings))));
         var options = ProducerOptions.FromProperties(settings);
-        options.CustomPartitioner = (_, _, _) => 0;
-        Assert.Empty(GetWarnings(options));
+        options.CustomPartitioner = (_, _, _) => null;
+        Assert.Contains(MovingKeys, Assert.Single(GetWarnings(options)));
         Assert.Empty(GetWarnings(ConsumerOptions.FromProperties(settings)));
     }
 
@@ -92,6 +92,17 @@ public sealed class MigrationTests(BrokersFixture brokers)
         first.Consumer.Subscribe(topic);
         second.Consumer.Subscribe(topic);
         Polling.Until(() => first.Consumer.Assignment.Count == 1 && second.Consumer.Assignment.Count == 1);
+    }
+
+    [Fact]
+    public void Empty_protocol_is_rejected_only_if_credentials_would_be_sent_without_TLS()
+    {
+        string[] settings = ["SecurityProtocol=", "SaslMechanism=Plain", "SaslUsername=me", "SaslPassword=x"];
+        Assert.Contains("SecurityProtocol is empty", Assert.Throws<ArgumentException>(() => Validate(settings)).Message);
+        Validate(settings[..1]);
+        Validate([.. settings, "Consumer:SecurityProtocol=SaslPlaintext"]);
+
+        void Validate(string[] all) => GetWarnings(Bind(all).CreateConsumerOptions(NullLogger.Instance));
     }
 
     [Fact]

@@ -93,10 +93,7 @@ public sealed class MigrationPageTests : IDisposable
     }
 
     // Members notice a rebalance at their next heartbeat.
-    private static string Quickened(string snippet) =>
-        snippet
-            .Replace("GroupId =", "HeartbeatIntervalMs = 100, GroupId =")
-            .Replace("options.Order =", "options.Consumer.HeartbeatIntervalMs = 100; options.Order =");
+    private static string Quickened(string snippet) => snippet.Replace("GroupId =", "HeartbeatIntervalMs = 100, GroupId =");
 
     private static void Stop(Process process)
     {
@@ -125,6 +122,10 @@ public sealed class MigrationPageTests : IDisposable
         {
             start.RedirectStandardInput = true;
             start.Environment["ROUND"] = $"{_rounds}";
+            File.WriteAllText(
+                Path.Join(start.WorkingDirectory, "appsettings.json"),
+                $$"""{ "Kafka": { "BootstrapServers": "127.0.0.1:{{_port}}", "AutoOffsetReset": "Earliest", "HeartbeatIntervalMs": 100 } }"""
+            );
             var native = Path.Join(AppContext.BaseDirectory, "runtimes", RuntimeInformation.RuntimeIdentifier, "native");
             foreach (var library in _started.Count == 0 ? Directory.GetFiles(native) : [])
             {
