@@ -40,6 +40,8 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
     /// <summary>The connections, for health checks.</summary>
     internal ClientCore Client => _core.Client;
 
+    internal ShareConsumerCore Core => _core;
+
     /// <inheritdoc cref="ShareConsumerCore.PreparationFailure"/>
     internal string? PreparationFailure => _core.PreparationFailure;
 

@@ -11,12 +11,15 @@ namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
 /// Reports the failure status when a hosted consumer cannot read or a client gets no response from any broker within five seconds. Reports
-/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record, or while a retry or dead-letter topic has not been
-/// writable since the start. Safe from any thread.
+/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record, a consumer lacks its topic or its coordinator, or a
+/// retry or dead-letter topic has not been writable since the start. Safe from any thread.
 /// </summary>
 public sealed class BarnabasHealthCheck : IHealthCheck
 {
     private const int ProbeTimeoutMs = 5000;
+
+    /// <summary>Longer than the failover of a coordinator.</summary>
+    private const int MinOutageMs = 10_000;
 
     private readonly IServiceProvider _services;
     private readonly ConcurrentQueue<(ConsumerHealth Health, ClientCore Client)> _consumers = new();
@@ -46,8 +49,11 @@ public sealed class BarnabasHealthCheck : IHealthCheck
             return new HealthCheckResult(failed, $"No broker responds: {unreachable.Message}", unreachable);
         }
 
+        var outages = await Task.WhenAll(_consumers.Select(each => FindOutageAsync(each.Health, each.Client, cancellationToken)))
+            .ConfigureAwait(false);
         string[] problems =
         [
+            .. outages.OfType<string>(),
             .. _consumers.SelectMany(consumer => consumer.Health.FindStuckPartitions()),
             .. _forwarders.SelectMany(forwarder => forwarder.Problems),
         ];
@@ -59,6 +65,25 @@ public sealed class BarnabasHealthCheck : IHealthCheck
 
     /// <summary>Includes the topics that a hosted consumer writes in the check.</summary>
     internal void Add(FailedRecordForwarder forwarder) => _forwarders.Enqueue(forwarder);
+
+    private static async Task<string?> FindOutageAsync(ConsumerHealth health, ClientCore client, CancellationToken cancellationToken)
+    {
+        if (client.DisposedFailure is not null)
+        {
+            return null;
+        }
+
+        try
+        {
+            var outage = client.CallAsync(() => health.FindOutage(Math.Min(MinOutageMs, client.Settings.RequestTimeoutMs)));
+            return await outage.WaitAsync(TimeSpan.FromMilliseconds(ProbeTimeoutMs), cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            // The client was disposed meanwhile, so its loop has stopped.
+            return null;
+        }
+    }
 
     /// <summary>Sends a Metadata request over the client's own connections, so that its addresses and credentials are tested.</summary>
     private static async Task<BarnabasException?> ProbeAsync(ClientCore client, CancellationToken cancellationToken)

@@ -239,10 +239,14 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         }
     }
 
+    /// <summary>Describes why a subscribed consumer has been unable to work for at least this time, or returns null.</summary>
+    public string? FindOutage(long minMs, bool needsTopics) =>
+        Group?.FindOutage(minMs) ?? Commits.FindOutage(minMs) ?? (needsTopics ? _topics.Missing : null);
+
     /// <summary>Sets the subscription. The consumer joins the group when the application first requests records.</summary>
     public void Subscribe(string[] topics, string? pattern)
     {
-        Group ??= new MembershipManager(_core, Settings, this, GetReaderStatus, next =>
+        Group ??= new MembershipManager(_core, Settings, this, FailOnce, GetReaderStatus, next =>
             Commits.CommitBeforeRevocation([.. _assigned.Keys], Settings.CloseTimeoutMs, next)
         );
         Group.Subscribe(topics, pattern);

@@ -7,10 +7,12 @@ namespace Barnabas.Client.Consuming;
 internal static class NonRetriableErrors
 {
     /// <summary>Whether the credentials, the ACLs or the broker's version prevent the request.</summary>
-    public static bool IsDenial(ErrorCode error) =>
+    public static bool IsDenial(ErrorCode error) => error == ErrorCode.UnsupportedVersion || IsAccessDenial(error);
+
+    /// <summary>Whether the credentials or the ACLs prevent the request.</summary>
+    public static bool IsAccessDenial(ErrorCode error) =>
         error
             is ErrorCode.SaslAuthenticationFailed
-                or ErrorCode.UnsupportedVersion
                 or ErrorCode.TopicAuthorizationFailed
                 or ErrorCode.GroupAuthorizationFailed
                 or ErrorCode.ClusterAuthorizationFailed;

@@ -27,6 +27,9 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
     /// <summary>The subscribed topics.</summary>
     public string[] Topics { get; set; } = [];
 
+    /// <summary>A warning that was reported and still applies, or null.</summary>
+    public string? Missing => _dueUs.FirstOrDefault(each => each.Value == long.MaxValue).Key;
+
     /// <summary>True while a subscribed topic is not known to be readable.</summary>
     public bool NeedsMetadata => Topics.Any(topic => core.Metadata.View.Topics.GetValueOrDefault(topic)?.Error != ErrorCode.None);
 

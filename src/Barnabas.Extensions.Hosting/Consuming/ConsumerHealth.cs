@@ -5,8 +5,9 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>The health state of one <see cref="HandlingLoop"/>. Safe on any thread.</summary>
 /// <param name="name">The consumer's group and topics.</param>
+/// <param name="findOutage">Returns why the consumer has been unable to work for a number of milliseconds, or null.</param>
 /// <param name="findObstacle">Returns why a share consumer cannot deliver its next record, or null.</param>
-internal sealed class ConsumerHealth(string name, Func<string?>? findObstacle = null)
+internal sealed class ConsumerHealth(string name, Func<long, string?> findOutage, Func<string?>? findObstacle = null)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<PartitionRun, (long Offset, string Reason)> _stuck = [];
@@ -41,6 +42,9 @@ internal sealed class ConsumerHealth(string name, Func<string?>? findObstacle = 
             return _failure is var (description, error, expiresMs) && ClientPlatform.NowMs < expiresMs ? (description, error) : null;
         }
     }
+
+    /// <summary>Describes an outage that has lasted for at least this time, or returns null. Call it on the client's loop.</summary>
+    public string? FindOutage(long minMs) => findOutage(minMs) is { } outage ? $"the consumer {name} is waiting: {outage}" : null;
 
     public string[] FindStuckPartitions()
     {

@@ -24,13 +24,15 @@ internal sealed class HandlingLoop
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Creates the consumer and subscribes, without reading.</summary>
-    public HandlingLoop(string[] topics, HandlingOptions options, BarnabasHealthCheck healthCheck, ILogger logger)
+    public HandlingLoop(string[] topics, bool isRetryTopic, HandlingOptions options, BarnabasHealthCheck healthCheck, ILogger logger)
     {
         _options = options;
         _logger = logger;
         _name = $"{options.Consumer.GroupId} of {string.Join(", ", topics)}";
-        Health = new ConsumerHealth(_name);
         Consumer = new Consumer<byte[]?, byte[]?>(options.Consumer);
+
+        // The first failed record may create a retry topic.
+        Health = new ConsumerHealth(_name, minMs => Consumer.Core.FindOutage(minMs, needsTopics: !isRetryTopic));
         Consumer.Subscribe(topics);
         healthCheck.Add(Health, Consumer.Client);
     }

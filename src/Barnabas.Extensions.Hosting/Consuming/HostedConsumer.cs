@@ -77,7 +77,7 @@ internal sealed class HostedConsumer(
     {
         var next = options.Backoff?.ScheduleTopic
             ?? (stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic);
-        var loop = new HandlingLoop(names, options, health, logger);
+        var loop = new HandlingLoop(names, isRetryTopic: stage > 0, options, health, logger);
         _loops.Add(loop);
         var policy = new FailurePolicy(options, isRetryTopic: stage > 0, next, forwarder, loop.Health, logger);
         var preparation = new HandlerPreparation(options, loop.Health, logger, Stopping);

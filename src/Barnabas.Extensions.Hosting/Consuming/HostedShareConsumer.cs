@@ -30,7 +30,7 @@ internal sealed class HostedShareConsumer<TKey, TValue>(
         var names = HostedConsumer.SplitTopics(topics, options.Consumer.GroupId);
         var consumer = _consumer = new ShareConsumer<TKey, TValue>(options.Consumer, keys, values);
         consumer.Subscribe(names);
-        var health = new ConsumerHealth(_name, () => consumer.PreparationFailure);
+        var health = new ConsumerHealth(_name, consumer.Core.FindOutage, () => consumer.PreparationFailure);
         healthCheck.Add(health, consumer.Client);
         _loop = Task.Run(() => RunAsync(consumer, health), CancellationToken.None);
         return Task.CompletedTask;

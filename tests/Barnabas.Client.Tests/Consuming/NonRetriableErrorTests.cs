@@ -4,6 +4,7 @@ using Barnabas.Broker.Faults;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming;
 
@@ -41,6 +42,9 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
     [InlineData("assign", ApiKey.OffsetFetch, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.FindCoordinator, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.OffsetCommit, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("subscribe", ApiKey.FindCoordinator, ErrorCode.SaslAuthenticationFailed)]
+    [InlineData("subscribe", ApiKey.JoinGroup, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("subscribe", ApiKey.Heartbeat, ErrorCode.GroupAuthorizationFailed)]
     [Trait("Category", "Slow")]
     public async Task Non_retriable_error_ends_the_loop_and_a_later_loop_recovers(string mode, ApiKey api, ErrorCode error)
     {
@@ -66,6 +70,24 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
                 yield return values;
             }
         }
+    }
+
+    [Theory]
+    [InlineData("subscribe")]
+    [InlineData("pattern")]
+    [Trait("Category", "Slow")]
+    public async Task Member_joins_its_group_when_authentication_succeeds_again(string mode)
+    {
+        var name = brokers.NewTopic(BrokerKind.Barnabas);
+        WrittenRecords.Write(brokers.Port(BrokerKind.Barnabas), name, 0, "a");
+        await using var consumer = Consumers.Create(brokers.Secure(BrokerKind.Barnabas).SaslPort, name, options =>
+            (options.Security.Sasl, options.Security.Username, options.Security.Password) = (SaslMechanism.ScramSha256, name, "secret")
+        );
+        (mode == "pattern" ? consumer.SubscribePattern : (Action<string>)(topic => consumer.Subscribe(topic)))(name);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await consumer.FailsAsync()).Error);
+        await using var admin = Admins.To(brokers.Port(BrokerKind.Barnabas));
+        await admin.Users.SetPasswordAsync(name, "secret");
+        await Polling.Until(async () => await Record.ExceptionAsync(() => consumer.TakeUntilAsync("a")) is null);
     }
 
     [Fact]

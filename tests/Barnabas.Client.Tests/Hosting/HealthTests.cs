@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Barnabas.Base;
+using Barnabas.Broker.Faults;
 using Barnabas.Client.Tests.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Extensions.Hosting;
@@ -90,6 +91,64 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
         _log.WaitFor("cannot read");
         proxy.Intercept = null;
         _log.WaitFor($"handled {_topic}-0@0");
+        await WaitForAsync(host, HealthStatus.Healthy);
+    }
+
+    [Theory]
+    [InlineData(ApiKey.FindCoordinator, "coordinator of its group is unavailable")]
+    [InlineData(ApiKey.SyncGroup, "coordinator of its group is unavailable")]
+    [InlineData(ApiKey.OffsetCommit, "could not be committed")]
+    [Trait("Category", "Slow")]
+    public async Task Degraded_while_the_coordinator_is_unavailable(ApiKey api, string description)
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        await Hosts.WriteAsync(broker.Port, _topic, ("k", "v"));
+        broker.Faults.Add(api, new RequestFault { Error = ErrorCode.CoordinatorNotAvailable }, int.MaxValue);
+        using var host = await StartAsync(broker.Port, barnabas =>
+            barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default, options => options.Consumer.AutoCommitIntervalMs = 20)
+        );
+        Assert.Contains(description, await WaitForAsync(host, HealthStatus.Degraded));
+        broker.Faults.Clear();
+        await WaitForAsync(host, HealthStatus.Healthy);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Category", "Slow")]
+    public async Task Degraded_until_the_consumed_topic_exists(bool isShared)
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        using var host = await StartAsync(broker.Port, barnabas =>
+            _ = isShared
+                ? barnabas.AddShareConsumer<string, string>(_topic, _topic, (_, _) => default)
+                : barnabas.AddConsumer<string, string>(
+                    _topic,
+                    _topic,
+                    (_, _) => default,
+                    options => options.Consumer.AllowAutoCreateTopics = false
+                )
+        );
+        Assert.Contains($"Topic {_topic} does not exist", await WaitForAsync(host, HealthStatus.Degraded));
+        BrokersFixture.CreateTopic(broker.Port, _topic);
+        await WaitForAsync(host, HealthStatus.Healthy);
+    }
+
+    [Fact]
+    public async Task Degraded_while_hung_handlers_keep_the_consumer_out_of_its_group()
+    {
+        WrittenRecords.Write(_port, _topic, 0, "a");
+        var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var host = await StartAsync(_port, barnabas =>
+            barnabas.AddConsumer<string, string>(
+                _topic,
+                _topic,
+                async (_, _) => await released.Task,
+                options => (options.Concurrency, options.Consumer.MaxPollIntervalMs) = (1, 400)
+            )
+        );
+        await Polling.Until(async () => (await WaitForAsync(host, HealthStatus.Degraded))!.Contains("has left its group"));
+        released.SetResult();
         await WaitForAsync(host, HealthStatus.Healthy);
     }
 

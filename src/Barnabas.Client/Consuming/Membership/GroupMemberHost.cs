@@ -20,7 +20,23 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
     private readonly RequestTarget _coordinator = new RequestTarget.Coordinator(CoordinatorKind.Group, groupId);
     private readonly LoopTimer _tick = new(core.Loop, tick);
 
+    // The member's requests since its last successful heartbeat.
+    private long? _firstSentMs;
+    private CallFailure? _lastFailure;
+    private Func<CallFailure?>? _findPendingFailure;
+
+    /// <summary>
+    /// If set, receives failed authentications and missing ACLs, which an operator can repair. The member then sees a retriable failure.
+    /// </summary>
+    public Action<CallFailure>? Denied { get; init; }
+
     public long NowMs => core.Loop.NowUs / 1000;
+
+    /// <summary>Describes why the member's requests have been failing for at least this time, or returns null.</summary>
+    public string? FindOutage(long minMs) =>
+        NowMs - _firstSentMs >= minMs && (_findPendingFailure?.Invoke() ?? _lastFailure) is { } failure
+            ? $"the coordinator of its group is unavailable: {failure.Message}"
+            : null;
 
     public void TickAt(long dueMs)
     {
@@ -57,8 +73,24 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
                     pending!.Abort(new CallFailure(error, $"ConsumerGroupHeartbeat failed: {error.ProtocolName()}"));
                 }
             },
-            OnCompleted = (response, failure) => done(failure is null ? response : null, failure),
+            OnCompleted = (response, failure) =>
+            {
+                _lastFailure = failure ?? pending!.LastFailure ?? _lastFailure;
+                if (failure is null && response is HeartbeatResponse or ConsumerGroupHeartbeatResponse or ShareGroupHeartbeatResponse)
+                {
+                    (_firstSentMs, _lastFailure, _findPendingFailure) = (null, null, null);
+                }
+
+                var denial = failure ?? NonRetriableErrors.Create(pending!.Api.Name, $"group {groupId}", GetError(response));
+                var isLeaving = request is LeaveGroupRequest or ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 };
+                if (isLeaving || !TryReportDenial(denial, () => done(null, denial with { Error = ErrorCode.NetworkException })))
+                {
+                    done(failure is null ? response : null, failure);
+                }
+            },
         };
+        _firstSentMs ??= NowMs;
+        _findPendingFailure = () => pending.LastFailure;
         pending.Start(core, timeoutMs);
     }
 
@@ -128,9 +160,15 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
     }
 
     /// <summary>Returns the errors that call for a retry, possibly at another coordinator. The member handles all other errors.</summary>
-    private static ErrorCode GetCoordinatorError<TResponse>(TResponse response)
-    {
-        var error = response switch
+    private static ErrorCode GetCoordinatorError<TResponse>(TResponse response) =>
+        GetError(response)
+            is var error
+                and (ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress)
+            ? error
+            : ErrorCode.None;
+
+    private static ErrorCode GetError<TResponse>(TResponse response) =>
+        response switch
         {
             JoinGroupResponse join => join.ErrorCode,
             SyncGroupResponse sync => sync.ErrorCode,
@@ -140,9 +178,18 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             ShareGroupHeartbeatResponse heartbeat => heartbeat.ErrorCode,
             _ => ErrorCode.None,
         };
-        return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
-            ? error
-            : ErrorCode.None;
+
+    /// <summary>Passes a denial to <see cref="Denied"/>, and retries after the longest backoff. Returns false for other errors.</summary>
+    private bool TryReportDenial(CallFailure failure, Action retry)
+    {
+        if (Denied is null || !NonRetriableErrors.IsAccessDenial(failure.Error))
+        {
+            return false;
+        }
+
+        Denied(failure);
+        new LoopTimer(core.Loop, retry).Set(core.Settings.MaxBackoffMs);
+        return true;
     }
 
     /// <summary>Requests metadata, and retries indefinitely, because the member cannot continue without it.</summary>
@@ -163,7 +210,7 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
                 {
                     new LoopTimer(core.Loop, () => RequestMetadata(topics, callback)).Set(core.Settings.RetryBackoffMs);
                 }
-                else
+                else if (!TryReportDenial(failure, () => RequestMetadata(topics, callback)))
                 {
                     fail(failure);
                 }

@@ -14,6 +14,7 @@ internal sealed class MembershipManager
     private readonly Func<(long IdleMs, string Activity)> _getReaderStatus;
     private readonly Action<Action> _commit;
     private readonly Action<CallFailure> _fail;
+    private readonly GroupMemberHost _host;
     private readonly LoopTimer _pollTimer;
     private string[] _topics = [];
     private string? _pattern;
@@ -27,6 +28,7 @@ internal sealed class MembershipManager
     /// <param name="core">The client.</param>
     /// <param name="settings">The consumer's settings.</param>
     /// <param name="listener">Receives assignment changes.</param>
+    /// <param name="fail">Receives the errors that end one read loop, and leave the membership intact.</param>
     /// <param name="getReaderStatus">Returns the time since the last read, or 0 while a read is waiting, and a description for
     /// warnings.</param>
     /// <param name="commit">Commits the processed records, then calls its argument.</param>
@@ -34,6 +36,7 @@ internal sealed class MembershipManager
         ClientCore core,
         ConsumerSettings settings,
         IAssignmentListener listener,
+        Action<CallFailure> fail,
         Func<(long IdleMs, string Activity)> getReaderStatus,
         Action<Action> commit
     )
@@ -42,11 +45,11 @@ internal sealed class MembershipManager
         _settings = settings;
         _getReaderStatus = getReaderStatus;
         _commit = commit;
-        _fail = listener.Fail;
-        var host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail);
+        _fail = fail;
+        _host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail) { Denied = fail };
         Member = settings.UsesConsumerProtocol
-            ? new ConsumerMembership(settings.Member, host, listener)
-            : new ClassicMembership(settings.Member, host, listener);
+            ? new ConsumerMembership(settings.Member, _host, listener)
+            : new ClassicMembership(settings.Member, _host, listener);
         _pollTimer = new LoopTimer(core.Loop, CheckPollInterval);
     }
 
@@ -88,6 +91,10 @@ internal sealed class MembershipManager
             Member.ResumeAfterPollTimeout();
         }
     }
+
+    /// <inheritdoc cref="ConsumerCore.FindOutage"/>
+    public string? FindOutage(long minMs) =>
+        _hasTimedOut ? "it has exceeded max.poll.interval.ms, and has left its group" : _host.FindOutage(minMs);
 
     /// <summary>Passes new topic metadata to the member.</summary>
     public void OnTopicsChanged()

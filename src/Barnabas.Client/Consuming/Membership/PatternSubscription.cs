@@ -26,7 +26,7 @@ internal sealed class PatternSubscription
     /// <param name="pattern">A regular expression for whole names. Like the brokers, the client matches in linear time.</param>
     /// <param name="excludesInternal">Whether to skip internal topics.</param>
     /// <param name="changed">Receives the first result, and each different one.</param>
-    /// <param name="fail">Receives an error that a retry cannot fix.</param>
+    /// <param name="fail">Receives an error that an operator must fix. Matching is retried nevertheless.</param>
     /// <exception cref="ArgumentException">The pattern is invalid.</exception>
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>
     public PatternSubscription(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFailure> fail)
@@ -57,7 +57,6 @@ internal sealed class PatternSubscription
                 if (failure is not null && !failure.Error.IsRetriable())
                 {
                     _fail(failure);
-                    return;
                 }
 
                 _refreshTimer.Set(failure is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);

@@ -20,6 +20,9 @@ internal sealed class CommitManager
     private IPendingRequest? _periodic;
     private bool _isCommitting;
 
+    // When the first of the periodic commits started that have not succeeded since.
+    private long? _unconfirmedSinceUs;
+
     /// <summary>Creates the manager with its timer stopped.</summary>
     /// <param name="core">The client.</param>
     /// <param name="settings">The consumer's settings.</param>
@@ -56,6 +59,12 @@ internal sealed class CommitManager
         && _core.Metadata.View.Topics.GetValueOrDefault(run.TopicPartition.Topic)?.Id is { } id
         && id != Uuid.Zero
         && id != run.TopicId;
+
+    /// <summary>Describes periodic commits that have not succeeded for at least this time, or returns null.</summary>
+    public string? FindOutage(long minMs) =>
+        (_core.Loop.NowUs - _unconfirmedSinceUs) / 1000 is { } elapsedMs && elapsedMs >= minMs
+            ? $"its offsets could not be committed for {elapsedMs} ms"
+            : null;
 
     /// <summary>Starts the periodic commits, if they are enabled.</summary>
     public void StartAutoCommit()
@@ -153,34 +162,38 @@ internal sealed class CommitManager
     private void AutoCommit()
     {
         _autoCommitTimer.Set(_settings.AutoCommitIntervalMs);
-        if (
-            !_isCommitting
-            && !_queue.IsBusy
-            && Ledger.GetUncommitted().FindAll(each => FindCommitError(each.Run) is null) is { Count: > 0 } uncommitted
-        )
+        if (_isCommitting || _queue.IsBusy)
         {
-            _isCommitting = true;
-            _periodic = _committer!.Commit(
-                uncommitted,
-                _settings.CallTimeoutMs,
-                offset => Ledger.Confirm(offset),
-                failure =>
-                {
-                    _isCommitting = false;
-                    if (failure is not null && NonRetriableErrors.IsDenial(failure.Error))
-                    {
-                        _fail(failure);
-                    }
-                    else if (
-                        failure is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) }
-                        && failure != Superseded
-                    )
-                    {
-                        _core.Settings.OnWarning(
-                            $"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}"
-                        );
-                    }
-                }
+            return;
+        }
+
+        var uncommitted = Ledger.GetUncommitted().FindAll(each => FindCommitError(each.Run) is null);
+        if (uncommitted.Count == 0)
+        {
+            _unconfirmedSinceUs = null;
+            return;
+        }
+
+        _isCommitting = true;
+        _unconfirmedSinceUs ??= _core.Loop.NowUs;
+        _periodic = _committer!.Commit(uncommitted, _settings.CallTimeoutMs, offset => Ledger.Confirm(offset), OnAutoCommitted);
+    }
+
+    private void OnAutoCommitted(CallFailure? failure)
+    {
+        _isCommitting = false;
+        if (failure is null or { Error: ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch } || failure == Superseded)
+        {
+            _unconfirmedSinceUs = null;
+        }
+        else if (NonRetriableErrors.IsDenial(failure.Error))
+        {
+            _fail(failure);
+        }
+        else
+        {
+            _core.Settings.OnWarning(
+                $"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}"
             );
         }
     }

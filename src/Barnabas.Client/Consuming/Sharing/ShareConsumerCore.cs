@@ -276,6 +276,9 @@ internal sealed class ShareConsumerCore
         }
     }
 
+    /// <inheritdoc cref="ConsumerCore.FindOutage"/>
+    public string? FindOutage(long minMs) => Membership.FindOutage(minMs) ?? _topics.Missing;
+
     /// <summary>Ends the current read loop with an error, after the buffered records.</summary>
     public void Fail(CallFailure failure)
     {

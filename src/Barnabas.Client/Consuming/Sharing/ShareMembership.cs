@@ -57,6 +57,9 @@ internal sealed class ShareMembership
 
     public IReadOnlyList<ShareGroupHeartbeatResponse.TopicPartitions> Assignment { get; private set; } = [];
 
+    /// <inheritdoc cref="GroupMemberHost.FindOutage"/>
+    public string? FindOutage(long minMs) => _host.FindOutage(minMs);
+
     public void Subscribe(string[] topics)
     {
         Topics = topics;
