@@ -97,6 +97,10 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     /// <summary>Abandons the request. An attempt in flight is not recalled. Call it on the loop.</summary>
     public void Abort(CallFailure failure) => Complete(null, failure);
 
+    /// <summary>Returns why the request is still waiting for its target or for a connection, or null. Call it on the loop.</summary>
+    public CallFailure? FindUnreachable() =>
+        _isCompleted || (_outstanding > 0 && _lastConnection?.ApiVersions is not null) ? null : FindLookupFailure() ?? LastFailure;
+
     /// <summary>Resumes after the lookup of the target has succeeded or failed. Call it on the loop.</summary>
     internal void Resume(CallFailure? failure)
     {

@@ -90,6 +90,31 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
         await Polling.Until(async () => await Record.ExceptionAsync(() => consumer.TakeUntilAsync("a")) is null);
     }
 
+    [Theory]
+    [InlineData(GroupProtocol.Classic, null)]
+    [InlineData(GroupProtocol.Classic, "static")]
+    [InlineData(GroupProtocol.Consumer, null)]
+    [InlineData(GroupProtocol.Consumer, "static")]
+    [Trait("Category", "Slow")]
+    public async Task Denied_member_loses_its_partitions_and_joins_again(GroupProtocol protocol, string? instanceId)
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        BrokersFixture.CreateTopic(broker.Port, Partition.Topic);
+        WrittenRecords.Write(broker.Port, Partition.Topic, 0, "a");
+        await using var consumer = Consumers.Create(broker.Port, "g", options =>
+            (options.GroupProtocol, options.GroupInstanceId) = (protocol, instanceId)
+        );
+        consumer.Subscribe(Partition.Topic);
+        await consumer.TakeUntilAsync("a");
+        var heartbeat = protocol == GroupProtocol.Classic ? ApiKey.Heartbeat : ApiKey.ConsumerGroupHeartbeat;
+        broker.Faults.Add(heartbeat, new RequestFault { Error = ErrorCode.GroupAuthorizationFailed }, int.MaxValue);
+        Assert.Equal(ErrorCode.GroupAuthorizationFailed, (await consumer.FailsAsync()).Error);
+        Assert.Empty(consumer.Assignment);
+        broker.Faults.Clear();
+        WrittenRecords.Write(broker.Port, Partition.Topic, 0, "b");
+        Assert.Contains("b", await consumer.TakeUntilAsync("b"));
+    }
+
     [Fact]
     public async Task Denied_offset_fetch_is_not_treated_as_a_missing_offset()
     {

@@ -112,6 +112,34 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
         await WaitForAsync(host, HealthStatus.Healthy);
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Healthy_while_a_join_waits_after_the_coordinator_has_moved()
+    {
+        var joins = 0;
+        using var released = new ManualResetEventSlim();
+        using var proxy = new ProtocolProxy(_port);
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.JoinGroup && Interlocked.Increment(ref joins) == 1)
+            {
+                exchange.Respond(new JoinGroupResponse { ErrorCode = ErrorCode.NotCoordinator });
+            }
+            else if (exchange.Api == ApiKey.JoinGroup)
+            {
+                released.Wait(Polling.Limit);
+            }
+        };
+        using var host = await StartAsync(proxy.Port, barnabas => barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default));
+        Polling.Until(() => Volatile.Read(ref joins) == 2);
+
+        // An outage is reported after the request timeout of one second.
+        await Task.Delay(1200);
+        await WaitForAsync(host, HealthStatus.Healthy);
+        Assert.Equal(2, Volatile.Read(ref joins));
+        released.Set();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -22,6 +22,9 @@ internal sealed class ConsumerMembership : GroupMembership
         _isHeartbeatInFlight,
         _isReconciling;
 
+    // Whether the coordinator may have missed this member's departure, and so still reserves its instance ID.
+    private bool _isLeaveUnconfirmed;
+
     // The fields that the next heartbeat must include.
     private bool _sendFull,
         _sendTopics,
@@ -89,6 +92,7 @@ internal sealed class ConsumerMembership : GroupMembership
             return;
         }
 
+        _isLeaveUnconfirmed = true;
         Host.Send<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {
@@ -98,7 +102,11 @@ internal sealed class ConsumerMembership : GroupMembership
                 InstanceId = Settings.InstanceId,
             },
             LeaveTimeoutMs,
-            (_, _) => onLeft()
+            (response, _) =>
+            {
+                _isLeaveUnconfirmed = response is null || NonRetriableErrors.IsAccessDenial(response.ErrorCode);
+                onLeft();
+            }
         );
     }
 
@@ -288,6 +296,16 @@ internal sealed class ConsumerMembership : GroupMembership
             case ErrorCode.UnknownMemberId or ErrorCode.FencedMemberEpoch:
                 LoseAll();
                 Join();
+                break;
+            case ErrorCode.UnreleasedInstanceId when _isLeaveUnconfirmed:
+                var leaving = _attempt + 1;
+                Leave(() =>
+                {
+                    if (_attempt == leaving)
+                    {
+                        Join();
+                    }
+                });
                 break;
             case var retriable when retriable.IsRetriable():
                 _sendFull = true;

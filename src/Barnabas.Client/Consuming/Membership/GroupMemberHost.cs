@@ -22,21 +22,23 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
 
     // The member's requests since its last successful heartbeat.
     private long? _firstSentMs;
-    private CallFailure? _lastFailure;
-    private Func<CallFailure?>? _findPendingFailure;
+    private (CallFailure Failure, long AtMs)? _lastFailure;
+    private Func<CallFailure?>? _findUnreachable;
 
-    /// <summary>
-    /// If set, receives failed authentications and missing ACLs, which an operator can repair. The member then sees a retriable failure.
-    /// </summary>
+    /// <summary>If set, receives failed authentications and missing ACLs before the member does. It must make the member leave.</summary>
     public Action<CallFailure>? Denied { get; init; }
 
     public long NowMs => core.Loop.NowUs / 1000;
 
     /// <summary>Describes why the member's requests have been failing for at least this time, or returns null.</summary>
-    public string? FindOutage(long minMs) =>
-        NowMs - _firstSentMs >= minMs && (_findPendingFailure?.Invoke() ?? _lastFailure) is { } failure
+    public string? FindOutage(long minMs)
+    {
+        // An old failure says nothing about a request that is waiting for a rebalance.
+        var failure = _findUnreachable?.Invoke() ?? (NowMs - _lastFailure?.AtMs < minMs * 3 / 4 ? _lastFailure?.Failure : null);
+        return NowMs - _firstSentMs >= minMs && failure is not null
             ? $"the coordinator of its group is unavailable: {failure.Message}"
             : null;
+    }
 
     public void TickAt(long dueMs)
     {
@@ -66,6 +68,8 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             AttemptTimeoutMs = request is JoinGroupRequest or SyncGroupRequest ? (int)Math.Min(timeoutMs, int.MaxValue) : 0,
             OnAttempt = error =>
             {
+                _lastFailure = error == ErrorCode.None ? _lastFailure : (new(error, $"{pending!.Api.Name}: {error.ProtocolName()}"), NowMs);
+
                 // A lost response may have carried an assignment, which the coordinator repeats only for a full heartbeat. Fail the request
                 // instead of retrying it, so that the member sends a full heartbeat.
                 if (request is ConsumerGroupHeartbeatRequest { MemberEpoch: > 0 } && error.IsRetriable())
@@ -75,22 +79,22 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             },
             OnCompleted = (response, failure) =>
             {
-                _lastFailure = failure ?? pending!.LastFailure ?? _lastFailure;
+                _lastFailure = failure is null ? _lastFailure : (failure, NowMs);
                 if (failure is null && response is HeartbeatResponse or ConsumerGroupHeartbeatResponse or ShareGroupHeartbeatResponse)
                 {
-                    (_firstSentMs, _lastFailure, _findPendingFailure) = (null, null, null);
+                    (_firstSentMs, _lastFailure) = (null, null);
                 }
 
-                var denial = failure ?? NonRetriableErrors.Create(pending!.Api.Name, $"group {groupId}", GetError(response));
-                var isLeaving = request is LeaveGroupRequest or ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 };
-                if (isLeaving || !TryReportDenial(denial, () => done(null, denial with { Error = ErrorCode.NetworkException })))
+                if (request is not (LeaveGroupRequest or ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 }))
                 {
-                    done(failure is null ? response : null, failure);
+                    TryReportDenial(failure ?? NonRetriableErrors.Create(pending!.Api.Name, $"group {groupId}", GetError(response)));
                 }
+
+                done(failure is null ? response : null, failure);
             },
         };
         _firstSentMs ??= NowMs;
-        _findPendingFailure = () => pending.LastFailure;
+        _findUnreachable = pending.FindUnreachable;
         pending.Start(core, timeoutMs);
     }
 
@@ -179,8 +183,7 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             _ => ErrorCode.None,
         };
 
-    /// <summary>Passes a denial to <see cref="Denied"/>, and retries after the longest backoff. Returns false for other errors.</summary>
-    private bool TryReportDenial(CallFailure failure, Action retry)
+    private bool TryReportDenial(CallFailure failure)
     {
         if (Denied is null || !NonRetriableErrors.IsAccessDenial(failure.Error))
         {
@@ -188,7 +191,6 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
         }
 
         Denied(failure);
-        new LoopTimer(core.Loop, retry).Set(core.Settings.MaxBackoffMs);
         return true;
     }
 
@@ -210,7 +212,7 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
                 {
                     new LoopTimer(core.Loop, () => RequestMetadata(topics, callback)).Set(core.Settings.RetryBackoffMs);
                 }
-                else if (!TryReportDenial(failure, () => RequestMetadata(topics, callback)))
+                else if (!TryReportDenial(failure))
                 {
                     fail(failure);
                 }

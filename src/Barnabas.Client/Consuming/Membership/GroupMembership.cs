@@ -51,7 +51,7 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     /// <summary>Sends the heartbeat or retry that is due.</summary>
     public abstract void Tick();
 
-    /// <summary>Leaves the group until <see cref="ResumeAfterPollTimeout"/>, because <c>max.poll.interval.ms</c> was exceeded.</summary>
+    /// <summary>Leaves the group until <see cref="ResumeAfterPollTimeout"/>, after a denial or an exceeded poll interval.</summary>
     public abstract void LeaveOnPollTimeout();
 
     /// <summary>Rejoins, because the application is reading again.</summary>

@@ -21,6 +21,7 @@ internal sealed class MembershipManager
     private PatternSubscription? _matcher;
     private bool _hasJoined,
         _hasTimedOut,
+        _isDenied,
         _hasWarned;
     private int _timeouts;
 
@@ -28,7 +29,7 @@ internal sealed class MembershipManager
     /// <param name="core">The client.</param>
     /// <param name="settings">The consumer's settings.</param>
     /// <param name="listener">Receives assignment changes.</param>
-    /// <param name="fail">Receives the errors that end one read loop, and leave the membership intact.</param>
+    /// <param name="fail">Receives the errors that end one read loop, but not the consumer.</param>
     /// <param name="getReaderStatus">Returns the time since the last read, or 0 while a read is waiting, and a description for
     /// warnings.</param>
     /// <param name="commit">Commits the processed records, then calls its argument.</param>
@@ -46,7 +47,7 @@ internal sealed class MembershipManager
         _getReaderStatus = getReaderStatus;
         _commit = commit;
         _fail = fail;
-        _host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail) { Denied = fail };
+        _host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail) { Denied = OnDenied };
         Member = settings.UsesConsumerProtocol
             ? new ConsumerMembership(settings.Member, _host, listener)
             : new ClassicMembership(settings.Member, _host, listener);
@@ -74,7 +75,7 @@ internal sealed class MembershipManager
         }
     }
 
-    /// <summary>Handles a read: joins on the first one, and rejoins after the poll interval was exceeded.</summary>
+    /// <summary>Handles a read: joins on the first one, and rejoins after a denial or an exceeded poll interval.</summary>
     public void OnRead()
     {
         _hasWarned = false;
@@ -84,9 +85,9 @@ internal sealed class MembershipManager
             _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
             ApplySubscription();
         }
-        else if (_hasTimedOut)
+        else if (_hasTimedOut || _isDenied)
         {
-            _hasTimedOut = false;
+            _hasTimedOut = _isDenied = false;
             _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
             Member.ResumeAfterPollTimeout();
         }
@@ -112,6 +113,14 @@ internal sealed class MembershipManager
         _pollTimer.Cancel();
         _matcher?.Close();
         Member.Leave(onLeft);
+    }
+
+    /// <summary>Leaves until the next read loop. Without heartbeats, the group would give the member's partitions to another one.</summary>
+    private void OnDenied(CallFailure failure)
+    {
+        _isDenied = true;
+        Member.LeaveOnPollTimeout();
+        _fail(failure);
     }
 
     private void ApplySubscription()
