@@ -34,23 +34,33 @@ internal sealed record ForwardingSettings(
         var own = CreateConnection(consumer);
         try
         {
+            var configured = configuration.Settings.CreateConsumerOptions(NullLogger.Instance);
+            var common = configuration.Settings.CreateProducerOptions(NullLogger.Instance);
+            var (hasAddress, hasSecurity) = (producer.BootstrapServers.Length > 0, HasSecurity(producer.Security));
+            if (!hasAddress && hasSecurity && !UsesServers(common, consumer))
+            {
+                throw new ArgumentException(
+                    "the consumer's address differs from the common one, so the producer's security settings need its BootstrapServers"
+                );
+            }
+
+            // If the Consumer section names another cluster, the common settings describe that of the dead letters.
+            var usesCommon = hasAddress
+                ? ClusterConfiguration.AreSameServers(producer.BootstrapServers, common.BootstrapServers)
+                : !UsesServers(common, configured);
+            if (usesCommon && !hasSecurity && !UsesServers(common, consumer))
+            {
+                return new(CreateProducerSettings(producer), Inherit(producer, common.ToConnectionSettings(), common), own, Common: null);
+            }
+
             if (!UsesServers(producer, consumer))
             {
                 return new(CreateProducerSettings(producer), producer.ToConnectionSettings(), own, Common: null);
             }
 
-            // If the Consumer section names another cluster, the common settings describe that of the dead letters.
-            var configured = configuration.Settings.CreateConsumerOptions(NullLogger.Instance);
-            var common = configuration.Settings.CreateProducerOptions(NullLogger.Instance);
-            if (producer.BootstrapServers.Length == 0 && !UsesServers(common, configured) && !UsesServers(common, consumer))
-            {
-                CompleteSecurity(producer, common.Security);
-                return new(CreateProducerSettings(producer), Inherit(producer, common.ToConnectionSettings(), common), own, Common: null);
-            }
-
             CompleteSecurity(producer, consumer.Security);
             var preferred = Inherit(producer, own, configured);
-            var inherits = producer.BootstrapServers.Length == 0 && !HasSaslSecret(producer.Security) && !HasCertificate(producer.Security);
+            var inherits = !hasAddress && !HasSaslSecret(producer.Security) && !HasCertificate(producer.Security);
             return new(CreateProducerSettings(producer), preferred, own, inherits ? FindCommon(common, consumer) : null);
         }
         catch (ArgumentException error)
@@ -106,7 +116,7 @@ internal sealed record ForwardingSettings(
         var security = producer.Security;
         return inherited with
         {
-            Tls = HasCertificate(security) ? security.ToTls(producer.Warn) : inherited.Tls,
+            Tls = HasCertificate(security) || (security.UseTls && inherited.Tls is null) ? security.ToTls(producer.Warn) : inherited.Tls,
             Sasl = HasSaslSecret(security) ? security.ToSasl() : inherited.Sasl,
             ClientId = Select(options => options.ClientId, inherited.ClientId),
             RequestTimeoutMs = Select(options => options.RequestTimeoutMs, inherited.RequestTimeoutMs),
@@ -170,6 +180,11 @@ internal sealed record ForwardingSettings(
             return null;
         }
     }
+
+    private static bool HasSecurity(ClientSecurity security) =>
+        security is not { UseTls: false, CaFile: null, Sasl: SaslMechanism.None, Username: "", Tls.CaPem: null or "" }
+        || HasSaslSecret(security)
+        || HasCertificate(security);
 
     /// <summary>Whether the settings can authenticate with SASL on their own. A mechanism or a user name alone cannot.</summary>
     private static bool HasSaslSecret(ClientSecurity security)

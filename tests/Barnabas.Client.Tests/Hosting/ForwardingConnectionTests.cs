@@ -174,6 +174,29 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
         await AssertForwardedAsync(host, common.Port);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Security_of_the_producer_in_code_needs_an_address_if_there_are_two(bool isAddressInCode)
+    {
+        var start = StartAsync(
+            _saslPort,
+            options =>
+            {
+                options.Producer.Security.UseTls = true;
+                options.Consumer.BootstrapServers = broker.Broker.BootstrapServers;
+            },
+            isAddressInCode ? [] : [("Consumer:BootstrapServers", broker.Broker.BootstrapServers)]
+        );
+        Assert.Contains("need its BootstrapServers", (await Assert.ThrowsAsync<ArgumentException>(() => start)).Message);
+    }
+
+    [Fact]
+    public async Task Producer_that_requires_TLS_does_not_use_the_plaintext_connection_of_the_consumer()
+    {
+        var host = await StartAsync(_port, options => (options.Producer.Security.UseTls, options.Producer.RequestTimeoutMs) = (true, 200));
+        Assert.Contains($"cannot write to {_dead}", await HostLog.WaitForHealthAsync(host, HealthStatus.Degraded));
+        await Hosts.StopAsync(host);
+    }
+
     [Fact]
     public async Task Common_principal_creates_the_dead_letter_topic_that_the_consumer_may_only_read()
     {
@@ -187,16 +210,16 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
             options =>
             {
                 SetScram(options.Consumer.Security, SecureListeners.User);
-                options.DeadLetterTopic = dead;
+                (options.DeadLetterTopic, options.Consumer.AutoCommitIntervalMs) = (dead, 10);
             },
             ("sasl.mechanism", "SCRAM-SHA-256"),
             ("sasl.username", "writer"),
             ("sasl.password", SecureListeners.Password)
         );
         await Hosts.WriteAsync(_port, _input, ("k", "bad"));
-        await Polling.Until(async () => (await broker.Admin.Topics.ListAsync()).Any(topic => topic.Name == dead));
-        await Polling.Until(() => TopicReader.ReadAll(_port, dead).Count == 1, () => Task.Delay(10));
+        await Polling.Until(async () => await Hosts.GetCommittedOffsetAsync(_port, _input, _input) == 1);
         await Hosts.StopAsync(host);
+        Assert.Single(TopicReader.ReadAll(_port, dead));
     }
 
     [Fact]
