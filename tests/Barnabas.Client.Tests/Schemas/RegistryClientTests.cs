@@ -38,12 +38,13 @@ public sealed class RegistryClientTests(RegistryBroker broker)
     [Fact]
     public async Task Missing_ID_is_not_cached()
     {
-        var next = await broker.RegisterAvroAsync(Purchase.Text.Replace("\"default\":1", "\"default\":2")) + 1;
+        // No other test may register these schemas, because an existing schema keeps its ID.
+        var next = await broker.RegisterAvroAsync(Purchase.Text.Replace("\"default\":1", "\"default\":9002")) + 1;
         using var client = Abandon("*");
         var reader = client.CreateAvroDeserializer<Purchase>();
         Assert.Throws<InvalidDataException>(() => reader.Deserialize(RegistryBroker.Frame(next, 0, 0), false));
 
-        Assert.Equal(next, await broker.RegisterAvroAsync(Purchase.Text.Replace("\"default\":1", "\"default\":3")));
+        Assert.Equal(next, await broker.RegisterAvroAsync(Purchase.Text.Replace("\"default\":1", "\"default\":9003")));
 
         Assert.Equal(new(), reader.Deserialize(RegistryBroker.Frame(next, 0, 0), false));
     }
