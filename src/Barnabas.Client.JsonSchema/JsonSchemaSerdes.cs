@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Serialization;
@@ -129,6 +130,9 @@ public static class JsonSchemaSerdes
             ? Task.FromResult<PayloadReader<string?>>(_ => title)
             : throw new InvalidDataException("It has no title that names its type. Add a title, or select the type by a header.");
 
+    private static bool IsDerived<T>(string schema, JsonTypeInfo<T> type, string? title) =>
+        JsonNode.DeepEquals(SchemaShapeParser.ParseJson(schema), SchemaShapeParser.ParseJson(ExportedSchema.Create(type, title)));
+
     private static async Task<SchemaSerde<T>> CreateAsync<T>(
         SchemaRegistryClient registry,
         string subject,
@@ -144,12 +148,13 @@ public static class JsonSchemaSerdes
         subject = SubjectNames.Resolve(subject, given is null ? derivedTitle : SchemaShapeParser.Parse(given.Text).Title);
         var written = options.ValidateJson ? ExportedSchema.DescribeOutput(type) : null;
         var shape = SchemaShape.Any;
+        List<SchemaShape> derivedVersions = [];
         var (id, selected) = await options
             .ResolveAsync(registry, subject, SchemaFormat.Json, DefineAsync, version => MatchAsync(version.Schema), cancellationToken)
             .ConfigureAwait(false);
         shape = selected ?? shape;
 
-        var isDerived = given is null && selected is null;
+        var isDerived = given is null && (selected is null || derivedVersions.Contains(selected));
         var json = new JsonSerde<T>(type);
         var warnings = 0;
         return options.ValidateJson
@@ -208,6 +213,11 @@ public static class JsonSchemaSerdes
             }
 
             var loaded = await SchemaShapeParser.LoadAsync(registry, schema, cancellationToken).ConfigureAwait(false);
+            if (given is null && IsDerived(schema.Text, type, derivedTitle))
+            {
+                derivedVersions.Add(loaded);
+            }
+
             var (difference, isFatal) = TypeComparison.Run(written, loaded);
             return new(isFatal ? null : loaded, difference);
         }

@@ -71,7 +71,8 @@ internal sealed class SchemaShapeParser
         }
     }
 
-    private static JsonNode? ParseJson(string text)
+    /// <summary>Returns null for a text that is not valid JSON.</summary>
+    public static JsonNode? ParseJson(string text)
     {
         try
         {

@@ -10,24 +10,34 @@ internal static class MessageComparison
     /// <summary>Lists the differences. One is fatal if a reader with the registered file would misread or reject a value.</summary>
     public static IEnumerable<(string Text, bool IsFatal)> ListDifferences(MessageDescriptor root, FileDescriptorProto file)
     {
-        HashSet<MessageDescriptor> visited = [root];
-        for (Stack<MessageDescriptor> pending = new(visited); pending.TryPop(out var message); )
+        HashSet<(MessageDescriptor Own, string RegisteredName)> visited = [(root, root.FullName)];
+        for (Stack<(MessageDescriptor Own, string RegisteredName)> pending = new(visited); pending.TryPop(out var pair); )
         {
-            if (MessageIndexes.Find(file, message.FullName, []) is not { } registered)
+            var message = pair.Own;
+            if (MessageIndexes.Find(file, pair.RegisteredName, []) is not { } registered)
             {
                 continue;
             }
 
             foreach (var field in message.Fields.InFieldNumberOrder())
             {
-                if (Compare(field, registered.Field.FirstOrDefault(each => each.Number == field.FieldNumber)) is { } difference)
+                var other = registered.Field.FirstOrDefault(each => each.Number == field.FieldNumber);
+                if (other is not null && other.Name != field.Name && registered.Field.Any(each => each.Name == field.Name))
+                {
+                    yield return ($"Its field {field.FieldNumber} is {other.Name}, and {field.Name} has another number.", true);
+                }
+                else if (Compare(field, other) is { } difference)
                 {
                     yield return difference;
                 }
 
-                if (field.FieldType is FieldType.Message or FieldType.Group && visited.Add(field.MessageType))
+                if (field.FieldType is FieldType.Message or FieldType.Group)
                 {
-                    pending.Push(field.MessageType);
+                    var nested = (field.MessageType, Resolve(file, pair.RegisteredName, other?.TypeName) ?? field.MessageType.FullName);
+                    if (visited.Add(nested))
+                    {
+                        pending.Push(nested);
+                    }
                 }
             }
 
@@ -39,6 +49,21 @@ internal static class MessageComparison
                 }
             }
         }
+    }
+
+    /// <summary>Returns the full name of a field's message type, which may be relative to any enclosing scope, or null.</summary>
+    private static string? Resolve(FileDescriptorProto file, string scope, string? typeName)
+    {
+        if (typeName is null or "" or ['.', ..])
+        {
+            return typeName is ['.', .. var absolute] ? absolute : null;
+        }
+
+        var parts = scope.Split('.');
+        return Enumerable
+            .Range(0, parts.Length + 1)
+            .Select(omitted => string.Join('.', parts[..^omitted].Append(typeName)))
+            .FirstOrDefault(name => MessageIndexes.Find(file, name, []) is not null);
     }
 
     private static (string Text, bool IsFatal)? Compare(FieldDescriptor field, FieldDescriptorProto? registered)
@@ -60,7 +85,7 @@ internal static class MessageComparison
         }
 
         return field.IsRepeated && registered.Label != Label.Repeated
-            ? ($"Its field {field.FieldNumber} holds one value, but {field.FullName} is repeated.", false)
+            ? ($"Its field {field.FieldNumber} holds one value, but {field.FullName} is repeated.", true)
             : null;
     }
 

@@ -9,7 +9,7 @@ namespace Barnabas.Extensions.Hosting;
 /// <summary>Returns a serde or a deserializer. Each container has one instance of it.</summary>
 internal delegate object SerdeSource(IServiceProvider services);
 
-/// <summary>The method that registered a serde.</summary>
+/// <summary>Whether a registration depends on a schema registry, and whether it can write.</summary>
 internal enum SerdeKind
 {
     Plain,
@@ -42,7 +42,7 @@ internal sealed class ClusterSerdes(IServiceCollection collection, ClusterConfig
     public void AddSerde<T>(ISerde<T> serde)
     {
         collection.AddSingleton(serde);
-        catalog.Serdes.Add(new(this, typeof(T), SerdeKind.Plain, _ => serde));
+        catalog.Serdes.Add(new(this, typeof(T), serde is SchemaSerde<T> ? SerdeKind.SchemaSerde : SerdeKind.Plain, _ => serde));
     }
 
     public void AddSchemaSerde<T>(Func<SchemaRegistryClient, CancellationToken, Task<SchemaSerde<T>>> create)

@@ -54,12 +54,14 @@ internal sealed class SerdeLookup<T>
             each.Type == typeof(T) && !(isWritten && each.Kind == SerdeKind.SchemaDeserializer)
         );
 
-        // A builder without a serde for a built-in type expects the plain encoding, not the schema of another builder.
-        var candidates = all.FindAll(each => each.Owner == _cluster || each.Kind == SerdeKind.Plain || Serdes.Find(typeof(T)) is null);
-        candidates = Prefer(candidates, each => each.Owner == _cluster);
+        // A builder without a serde for a built-in type expects the plain encoding, not the schema of another cluster.
+        var candidates = all.FindAll(each => IsSameCluster(each) || each.Kind == SerdeKind.Plain || Serdes.Find(typeof(T)) is null);
         candidates = Prefer(candidates, each => !HasOtherRegistry(each, services));
         candidates = Prefer(candidates, IsSameCluster);
+
+        // A deserializer follows each record's schema, so it serves all builders of its cluster and registry.
         candidates = Prefer(candidates, each => each.Kind == SerdeKind.SchemaDeserializer);
+        candidates = Prefer(candidates, each => each.Owner == _cluster);
 
         if (candidates is not [{ Kind: SerdeKind.SchemaDeserializer }, ..])
         {

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Barnabas.Client.Serialization;
@@ -29,32 +30,33 @@ internal static class JsonInitializers
             return;
         }
 
-        var assigned = type
-            .Properties.Where(each => each is { AssociatedParameter.IsMemberInitializer: true, AttributeProvider: PropertyInfo })
+        var optional = type
+            .Properties.Where(each =>
+                each is { AssociatedParameter.IsMemberInitializer: true, AttributeProvider: PropertyInfo, IsRequired: false }
+                && !IsOmittedIfZero(each)
+            )
             .ToList();
-        var optional = assigned.FindAll(each => !each.IsRequired);
-        if (optional is [] || type.ConstructorAttributeProvider is not ConstructorInfo constructor)
+        if (optional is not [] && type.ConstructorAttributeProvider is ConstructorInfo constructor && !type.Properties.Any(HasSetterBody))
         {
-            return;
-        }
-
-        if (constructor.GetParameters() is [])
-        {
-            var invoker = ConstructorInvoker.Create(constructor);
-            type.CreateObject = invoker.Invoke;
-            assigned.ForEach(each => each.Set = each.Set is null ? null : CreateSetter(each));
-        }
-        else if (optional.FindAll(IsAutomatic) is [_, ..] automatic)
-        {
-            RestoreAfterConstruction(type, constructor, automatic);
+            RestoreAfterConstruction(type, constructor, optional);
         }
     }
 
-    // A detached property is first set to zero or null, which an accessor with a body may reject.
-    private static bool IsAutomatic(JsonPropertyInfo property) =>
-        property.AttributeProvider is PropertyInfo { GetMethod: { } get, SetMethod: { } set }
-        && get.IsDefined(typeof(CompilerGeneratedAttribute))
-        && set.IsDefined(typeof(CompilerGeneratedAttribute));
+    // For such a property, absence is how the same metadata writes zero or null.
+    private static bool IsOmittedIfZero(JsonPropertyInfo property) =>
+        (
+            ((PropertyInfo)property.AttributeProvider!).GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
+            ?? property.Options.DefaultIgnoreCondition
+        ) switch
+        {
+            JsonIgnoreCondition.WhenWritingNull => property.IsGetNullable,
+            JsonIgnoreCondition.WhenWritingDefault => property.IsGetNullable || property.PropertyType.IsValueType,
+            _ => false,
+        };
+
+    // Restoring changes the order of the assignments, and first assigns zero or null. Only an accessor with a body can notice that.
+    private static bool HasSetterBody(JsonPropertyInfo property) =>
+        property.AttributeProvider is PropertyInfo { SetMethod: { } set } && !set.IsDefined(typeof(CompilerGeneratedAttribute));
 
     private static Action<object, object?> CreateSetter(JsonPropertyInfo property)
     {
@@ -62,8 +64,7 @@ internal static class JsonInitializers
         return (target, value) => invoker.Invoke(target, value);
     }
 
-    // Metadata cannot replace a constructor that has parameters. If the JSON object lacks a property, a second object therefore supplies
-    // its initial value, which may depend on the arguments.
+    // If the JSON object lacks a property, a second object supplies its initial value, which may depend on the constructor's arguments.
     private static void RestoreAfterConstruction(JsonTypeInfo type, ConstructorInfo constructor, List<JsonPropertyInfo> optional)
     {
         var parameters = type

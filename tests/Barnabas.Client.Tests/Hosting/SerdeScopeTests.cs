@@ -14,6 +14,7 @@ using Barnabas.Embedded.Registry;
 using Barnabas.Extensions.Hosting;
 using Barnabas.Shared;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using static Barnabas.Client.Tests.Support.ScheduleBroker;
 
 namespace Barnabas.Client.Tests.Hosting;
@@ -193,20 +194,46 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
         Assert.Equal(warns, _log.Any(line => line.Contains("of another cluster or schema registry")));
     }
 
-    [Fact]
-    public async Task Schema_serde_for_a_built_in_type_is_not_borrowed()
+    [Theory, InlineData(false, false), InlineData(false, true), InlineData(true, false)]
+    public async Task Schema_serde_for_a_built_in_type_is_borrowed_only_within_its_cluster(bool isSameCluster, bool isInstance)
     {
         var services = CreateServices();
-        services
-            .AddBarnabas(broker.BootstrapServers)
-            .AddSchemaRegistry(options => (options.Url, options.Timeout) = (broker.Url, Polling.Limit))
-            .AddSchemaSerde((registry, token) => registry.CreateAvroPrimitiveSerdeAsync<string>(_topic, cancellationToken: token));
+        using var client = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, Timeout = Polling.Limit });
+        var serde = await client.CreateAvroPrimitiveSerdeAsync<string>(_topic);
+        var owner = services.AddBarnabas(isSameCluster ? broker.BootstrapServers : $"localhost:{broker.Port}");
+        _ = isInstance
+            ? owner.AddSerde(serde)
+            : owner.AddSchemaRegistry(options => options.Url = broker.Url).AddSchemaSerde((_, _) => Task.FromResult(serde));
         services.AddBarnabas(broker.BootstrapServers).AddProducer<string, string>();
         await using var provider = services.BuildServiceProvider();
+        await Task.WhenAll(provider.GetServices<IHostedService>().Select(service => service.StartAsync(default)));
 
         await provider.GetRequiredService<IProducer<string, string>>().SendAsync(_topic, "k", "v");
 
-        Assert.Equal("v", Uri.EscapeDataString(Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value!));
+        Assert.Equal(isSameCluster, Assert.Single(TopicReader.ReadAll(broker.Port, _topic)).Value != "v");
+    }
+
+    [Fact]
+    public async Task Schema_deserializer_serves_another_builder_of_its_cluster_that_has_a_plain_serde()
+    {
+        var services = CreateServices();
+        using var client = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, Timeout = Polling.Limit });
+        var serde = await client.CreateAvroPrimitiveSerdeAsync<string>(_topic);
+        await using var producer = new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers }, values: serde);
+        await producer.SendAsync(new(_topic, null!, "v"));
+        services
+            .AddBarnabas(broker.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = broker.Url)
+            .AddSchemaDeserializer<string?>(_ => serde);
+        services
+            .AddBarnabas(broker.BootstrapServers)
+            .AddSerde(Serdes.For<string>())
+            .AddConsumer<byte[]?, string>(options => options.OffsetReset = OffsetReset.Earliest);
+        await using var provider = services.BuildServiceProvider();
+        var consumer = provider.GetRequiredService<Consumer<byte[]?, string>>();
+        consumer.Assign(new TopicPartition(_topic, 0));
+
+        Assert.Equal("v", Uri.EscapeDataString((await consumer.ReadAsync().FirstAsync()).Value));
     }
 
     [Fact]

@@ -158,11 +158,15 @@ public sealed class JsonValidationTests(RegistryBroker broker)
         List<string> warnings = [];
         using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, OnWarning = warnings.Add });
         var derived = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel);
+        var same = await _registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, Latest);
+        var text = (await registry.FindSchemaAsync(derived.SchemaId))!.Text;
+        await registry.RegisterAsync(_subject, new(SchemaFormat.Json, text.Insert(1, "\"description\":\"Written by hand\",")));
         var selected = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, Latest);
         var lenient = await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, Latest with { ValidateJson = false });
         var parcel = new Parcel("tea", new(null!));
 
-        Assert.Equal(Serialize(lenient, parcel), Serialize(derived, parcel));
+        Assert.Equal(Serialize(same, parcel), Serialize(derived, parcel));
+        Assert.Equal(parcel, lenient.Deserialize(Serialize(lenient, parcel), false));
         Assert.Equal(parcel, derived.Deserialize(Serialize(derived, parcel), false));
         Assert.Contains("$.To.City is null, but the schema allows string", Assert.Single(warnings));
         Assert.Matches("City is null.*ValidateJson", Assert.Throws<JsonException>(() => Serialize(selected, parcel)).Message);

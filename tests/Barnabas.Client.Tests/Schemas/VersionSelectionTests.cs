@@ -99,6 +99,26 @@ public sealed class VersionSelectionTests(RegistryBroker broker)
         await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<UInt32Value>(_subject, Latest));
     }
 
+    [Theory]
+    [InlineData("message Mixin { string root = 1; string name = 2; }")]
+    [InlineData("message ListValue { repeated Money values = 1; } message Money { string currency = 1; }")]
+    [InlineData("message FieldMask { string paths = 1; }")]
+    public async Task Protobuf_serde_rejects_swapped_numbers_another_message_and_a_lost_repetition(string messages)
+    {
+        await RegisterAsync(SchemaFormat.Protobuf, $"""syntax = "proto3"; package google.protobuf; {messages}""");
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            messages.Split(' ')[1] switch
+            {
+                nameof(Mixin) => _registry.CreateProtobufSerdeAsync<Mixin>(_subject, Latest),
+                nameof(ListValue) => _registry.CreateProtobufSerdeAsync<ListValue>(_subject, Latest),
+                _ => _registry.CreateProtobufSerdeAsync<FieldMask>(_subject, Latest),
+            }
+        );
+
+        Assert.Contains("Its field 1 ", error.Message);
+    }
+
     private Task<int> RegisterAsync(SchemaFormat format, string text) => _registry.RegisterAsync(_subject, new(format, text));
 
     private Task<int> RegisterProtobufAsync(string text) =>

@@ -45,6 +45,25 @@ public sealed partial class JsonInitializerTests
         Assert.Equal(2, Serdes.Json(Context.Default.Guarded).Deserialize("""{"Item":"a","Count":2}"""u8, false)!.Count);
 
     [Fact]
+    public void Accessor_with_a_body_sees_the_properties_that_precede_it() =>
+        Assert.Equal(20, Serdes.Json(Context.Default.Taxed).Deserialize("""{"Net":10,"Rate":2}"""u8, false)!.Gross);
+
+    [Theory, InlineData(JsonIgnoreCondition.WhenWritingNull), InlineData(JsonIgnoreCondition.WhenWritingDefault)]
+    public void Value_that_the_serde_omits_is_read_as_it_was_sent(JsonIgnoreCondition condition)
+    {
+        var serde = Serdes.Json(new Context(new() { DefaultIgnoreCondition = condition }).Account);
+        var sent = new Account
+        {
+            Plan = null,
+            IsActive = false,
+            Seats = 0,
+        };
+
+        Assert.Equal(sent, serde.Deserialize(Serialize(serde, sent), false));
+        Assert.Equal("EUR", serde.Deserialize("{}"u8, false)!.Currency);
+    }
+
+    [Fact]
     public void Constructor_runs_again_only_for_an_absent_property_and_may_then_fail()
     {
         var serde = Serdes.Json(Context.Default.Encoded);
@@ -94,6 +113,31 @@ public sealed partial class JsonInitializerTests
         }
     }
 
+    internal sealed record Taxed
+    {
+        public int Rate { get; init; } = 1;
+
+        public int Net
+        {
+            get;
+            init => (field, Gross) = (value, value * Rate);
+        }
+
+        public int Gross { get; private set; }
+    }
+
+    internal sealed record Account
+    {
+        public string? Plan { get; init; } = "free";
+
+        public bool IsActive { get; init; } = true;
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public int Seats { get; init; } = 1;
+
+        public string Currency { get; init; } = "EUR";
+    }
+
     internal sealed record Plain
     {
         public required string Item { get; init; }
@@ -139,6 +183,8 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
+    [JsonSerializable(typeof(Account))]
+    [JsonSerializable(typeof(Taxed))]
     [JsonSerializable(typeof(Encoded))]
     [JsonSerializable(typeof(Guarded))]
     [JsonSerializable(typeof(Plain))]
