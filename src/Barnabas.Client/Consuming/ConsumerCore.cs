@@ -214,12 +214,13 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <summary>Fetches what fits, and notes that the application wants records, unless all its handlers are busy.</summary>
     public void OnDemand()
     {
-        if (Handlers is not { HasIdleHandler: false })
+        var hasIdleHandler = Handlers is not { HasIdleHandler: false };
+        if (hasIdleHandler)
         {
             Group?.OnRead();
         }
 
-        _parked.EvictIfStalled();
+        _parked.EvictIfStalled(hasIdleHandler);
         _fetcher.SendFetches();
     }
 

@@ -24,7 +24,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     // When the size last reached the budget.
     private long _filledMs;
 
-    /// <summary>The size of the parked data.</summary>
+    /// <summary>The size of the parked data, including what the read loop may return.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The size from which a parked partition is not fetched. Each can exceed it by one response.</summary>
@@ -57,13 +57,14 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     public void Return(PartitionRun run, CompletedFetch? remainder)
     {
         var backlog = _runs[run];
-        backlog.IsTaken = false;
         if (remainder is not null)
         {
             backlog.Data.AddFirst(remainder);
             Count(backlog, GetSize(remainder));
         }
 
+        Bytes -= backlog.TakenBytes;
+        backlog.TakenBytes = 0;
         UpdateHold(backlog);
     }
 
@@ -72,7 +73,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     /// </summary>
     public CompletedFetch? Take(PartitionRun run)
     {
-        if (run.IsThrottled || _runs.GetValueOrDefault(run) is not { IsTaken: false } backlog)
+        if (run.IsThrottled || _runs.GetValueOrDefault(run) is not { TakenBytes: 0 } backlog)
         {
             return null;
         }
@@ -83,9 +84,9 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
             return null;
         }
 
-        backlog.IsTaken = true;
+        backlog.TakenBytes = GetSize(first);
+        backlog.Bytes -= backlog.TakenBytes;
         backlog.Data.RemoveFirst();
-        Count(backlog, -GetSize(first));
         return first;
     }
 
@@ -97,7 +98,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
             return [];
         }
 
-        Bytes -= backlog.Bytes;
+        Bytes -= backlog.Bytes + backlog.TakenBytes;
         backlog.Partition.IsHeld = false;
         fetcher.ShareBytes = _runs.Count == 0 ? int.MaxValue : ShareBytes;
         return backlog.Data;
@@ -107,9 +108,10 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
     /// Frees a quarter of the budget if parked data has filled it for too long, so that blocked partitions cannot stop the fetching of the
     /// others. The dropped data is fetched again when its runs are no longer throttled.
     /// </summary>
-    public void EvictIfStalled()
+    /// <param name="hasIdleHandler">Whether a handler could take a record of another partition now, so that any wait is too long.</param>
+    public void EvictIfStalled(bool hasIdleHandler)
     {
-        if (Bytes < budgetBytes || ClientPlatform.NowMs - _filledMs < MaxStallMs)
+        if (Bytes < budgetBytes || (!hasIdleHandler && ClientPlatform.NowMs - _filledMs < MaxStallMs))
         {
             return;
         }
@@ -151,7 +153,7 @@ internal sealed class ParkedFetches(Fetcher fetcher, IReadOnlyDictionary<TopicPa
         /// <summary>Whether data was dropped, so that the partition is not fetched while it stays parked.</summary>
         public bool IsEvicted { get; set; }
 
-        /// <summary>Whether data before <see cref="Data"/> is queued for the read loop, or being read.</summary>
-        public bool IsTaken { get; set; }
+        /// <summary>The size of the data before <see cref="Data"/> that is queued for the read loop, or being read.</summary>
+        public long TakenBytes { get; set; }
     }
 }

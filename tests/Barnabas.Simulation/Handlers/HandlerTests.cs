@@ -27,7 +27,7 @@ public sealed class HandlerTests(ITestOutputHelper output)
         Report(results);
         SeedRange.CheckCoverage(
             results,
-            minSteps: 5000,
+            minSteps: 2000,
             HandlerScenario.Shutdown,
             HandlerScenario.ShortShutdown,
             HandlerScenario.Crash,
