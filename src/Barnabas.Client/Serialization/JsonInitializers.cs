@@ -30,10 +30,12 @@ internal static class JsonInitializers
             return;
         }
 
+        // A getter with a body may compute a fallback from other properties, which is no initial value.
         var optional = type
             .Properties.Where(each =>
                 each is { AssociatedParameter.IsMemberInitializer: true, AttributeProvider: PropertyInfo, IsRequired: false }
                 && !IsOmittedIfZero(each)
+                && ((PropertyInfo)each.AttributeProvider).GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
             )
             .ToList();
         if (optional is not [] && type.ConstructorAttributeProvider is ConstructorInfo constructor && !type.Properties.Any(HasSetterBody))

@@ -46,7 +46,8 @@ internal sealed record ForwardingSettings(
 
             // If the Consumer section names another cluster, the common settings describe that of the dead letters.
             var usesCommon = hasAddress
-                ? ClusterConfiguration.AreSameServers(producer.BootstrapServers, common.BootstrapServers)
+                ? !configuration.HasProducerConnection
+                    && ClusterConfiguration.AreSameServers(producer.BootstrapServers, common.BootstrapServers)
                 : !UsesServers(common, configured);
             if (usesCommon && !hasSecurity && !UsesServers(common, consumer))
             {

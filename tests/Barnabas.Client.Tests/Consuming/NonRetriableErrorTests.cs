@@ -116,6 +116,19 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
     }
 
     [Fact]
+    public async Task Denied_member_waits_for_a_backoff_before_it_joins_again()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        BrokersFixture.CreateTopic(broker.Port, Partition.Topic);
+        broker.Faults.Add(ApiKey.JoinGroup, new RequestFault { Error = ErrorCode.GroupAuthorizationFailed }, int.MaxValue);
+        await using var consumer = Consumers.Create(broker.Port, "g", options => options.MaxBackoffMs = 3_600_000);
+        consumer.Subscribe(Partition.Topic);
+        await consumer.FailsAsync();
+        using var patience = new CancellationTokenSource(300);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await consumer.ReadAsync(patience.Token).FirstAsync());
+    }
+
+    [Fact]
     public async Task Denied_offset_fetch_is_not_treated_as_a_missing_offset()
     {
         await using var broker = await EmbeddedBroker.StartAsync(

@@ -166,6 +166,26 @@ public sealed class ForwardingConnectionTests(AuthorizingBroker broker) : IClass
     }
 
     [Fact]
+    public async Task Common_credentials_that_code_clears_do_not_reach_the_cluster_of_the_producer_section()
+    {
+        await using var other = await EmbeddedBroker.StartAsync();
+        BrokersFixture.CreateTopic(other.Port, _dead);
+        var host = await StartAsync(
+            _saslPort,
+            options =>
+            {
+                var security = options.Producer.Security;
+                (security.Sasl, security.Username, security.Password) = (SaslMechanism.None, "", "");
+            },
+            ("sasl.mechanism", "SCRAM-SHA-256"),
+            ("sasl.username", SecureListeners.User),
+            ("sasl.password", SecureListeners.Password),
+            ("Producer:BootstrapServers", other.BootstrapServers)
+        );
+        await AssertForwardedAsync(host, other.Port);
+    }
+
+    [Fact]
     public async Task Dead_letters_go_to_the_common_cluster_if_the_consumer_section_names_another()
     {
         await using var common = await EmbeddedBroker.StartAsync();

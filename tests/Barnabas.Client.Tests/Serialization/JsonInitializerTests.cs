@@ -48,6 +48,10 @@ public sealed partial class JsonInitializerTests
     public void Accessor_with_a_body_sees_the_properties_that_precede_it() =>
         Assert.Equal(20, Serdes.Json(Context.Default.Taxed).Deserialize("""{"Net":10,"Rate":2}"""u8, false)!.Gross);
 
+    [Fact]
+    public void Fallback_of_a_getter_is_not_an_initial_value() =>
+        Assert.Equal("Ann", Serdes.Json(Context.Default.Account).Deserialize("""{"Owner":"Ann"}"""u8, false)!.Display);
+
     [Theory, InlineData(JsonIgnoreCondition.WhenWritingNull), InlineData(JsonIgnoreCondition.WhenWritingDefault)]
     public void Value_that_the_serde_omits_is_read_as_it_was_sent(JsonIgnoreCondition condition)
     {
@@ -55,6 +59,7 @@ public sealed partial class JsonInitializerTests
         var sent = new Account
         {
             Plan = null,
+            Display = "",
             IsActive = false,
             Seats = 0,
         };
@@ -129,6 +134,14 @@ public sealed partial class JsonInitializerTests
     internal sealed record Account
     {
         public string? Plan { get; init; } = "free";
+
+        public string Owner { get; init; } = "";
+
+        public string Display
+        {
+            get => field ?? Owner;
+            init;
+        }
 
         public bool IsActive { get; init; } = true;
 

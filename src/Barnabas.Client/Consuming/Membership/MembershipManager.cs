@@ -15,7 +15,8 @@ internal sealed class MembershipManager
     private readonly Action<Action> _commit;
     private readonly Action<CallFailure> _fail;
     private readonly GroupMemberHost _host;
-    private readonly LoopTimer _pollTimer;
+    private readonly LoopTimer _pollTimer,
+        _rejoinTimer;
     private string[] _topics = [];
     private string? _pattern;
     private PatternSubscription? _matcher;
@@ -52,6 +53,7 @@ internal sealed class MembershipManager
             ? new ConsumerMembership(settings.Member, _host, listener)
             : new ClassicMembership(settings.Member, _host, listener);
         _pollTimer = new LoopTimer(core.Loop, CheckPollInterval);
+        _rejoinTimer = new LoopTimer(core.Loop, Member.ResumeAfterPollTimeout);
     }
 
     public GroupMembership Member { get; }
@@ -85,11 +87,17 @@ internal sealed class MembershipManager
             _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
             ApplySubscription();
         }
-        else if (_hasTimedOut || _isDenied)
+        else if (_hasTimedOut)
         {
             _hasTimedOut = _isDenied = false;
             _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
             Member.ResumeAfterPollTimeout();
+        }
+        else if (_isDenied)
+        {
+            // An application may start its next loop immediately.
+            _isDenied = false;
+            _rejoinTimer.Set(_core.Settings.MaxBackoffMs);
         }
     }
 
@@ -111,6 +119,7 @@ internal sealed class MembershipManager
     public void Leave(Action onLeft)
     {
         _pollTimer.Cancel();
+        _rejoinTimer.Cancel();
         _matcher?.Close();
         Member.Leave(onLeft);
     }
@@ -141,6 +150,7 @@ internal sealed class MembershipManager
         if (idleMs >= _settings.MaxPollIntervalMs)
         {
             _hasTimedOut = true;
+            _rejoinTimer.Cancel();
             _core.Settings.OnWarning(
                 $"{activity} for {idleMs} ms: the consumer leaves its group until the next read. "
                     + "Do less work per record, or raise max.poll.interval.ms"
