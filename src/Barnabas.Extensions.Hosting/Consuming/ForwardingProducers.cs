@@ -46,7 +46,7 @@ internal sealed class ForwardingProducers : IAsyncDisposable
             catch (BarnabasException error)
                 when (route != routes[^1] && error.Error is ErrorCode.TopicAuthorizationFailed or ErrorCode.UnknownTopicOrPartition)
             {
-                // No probe can tell which route may create a missing topic.
+                // Only a send shows which route may create a missing topic.
             }
             catch (BarnabasException error) when (error.Error != ErrorCode.MessageTooLarge)
             {
