@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
@@ -9,8 +10,21 @@ namespace Barnabas.Client.Partitioners;
 /// <summary>Chooses the partition of a record by its key or its ID, with the application's partitioner or a hash. Immutable.</summary>
 internal sealed class RecordPartitioner(string topic, ProducerSettings settings)
 {
+    private readonly KeyHash _keyHash = settings.KeyHash;
+    private readonly bool _isPlain = settings is { CustomPartitioner: null, KeylessSpread: not KeylessSpread.SinglePartition };
+
     /// <summary>Returns the partition, or -1 if the record may go to any partition or <paramref name="failure"/> is set.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Choose(in SerializedRecord record, int partitions, out CallFailure? failure)
+    {
+        failure = null;
+        return _isPlain && record.Id is null
+            ? KeyPartitioner.GetPartition(record.Key, _keyHash, partitions)
+            : ChooseSpecial(record, partitions, out failure);
+    }
+
+    // The stack buffer and the exception handler would slow down every record.
+    private int ChooseSpecial(in SerializedRecord record, int partitions, out CallFailure? failure)
     {
         if (record.Id is not { } id)
         {
