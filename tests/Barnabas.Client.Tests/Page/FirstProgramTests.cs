@@ -37,11 +37,6 @@ public sealed class FirstProgramTests
             {
                 protected static readonly Barnabas.Broker.EmbeddedBroker broker = null!;
             }
-
-            namespace Confluent.Kafka
-            {
-                enum ErrorCode { NotLeaderForPartition = 6 }
-            }
             """;
         using var page = new BuiltPage(
             Snippets.In("docs/develop/embedded-broker.md", "csharp"),
