@@ -21,6 +21,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     private readonly ISerializer<TValue> _values;
     private readonly IContextualSerializer<TKey>? _contextualKeys;
     private readonly IContextualSerializer<TValue>? _contextualValues;
+    private readonly bool _isContextual;
 
     /// <summary>Creates a producer, which connects on first use.</summary>
     /// <param name="options">The options, which are copied.</param>
@@ -42,6 +43,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         _values = values;
         _contextualKeys = ContextualSerializers.Find(keys);
         _contextualValues = ContextualSerializers.Find(values);
+        _isContextual = _contextualKeys is not null || _contextualValues is not null;
     }
 
     internal ProducerCore Core => _core;
@@ -69,13 +71,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         SendSpan? span = null;
         try
         {
-            if (_contextualKeys is not null || _contextualValues is not null)
-            {
-                record = record with { Headers = scratch.CopyHeaders(record.Headers) };
-            }
-
-            var hasKey = _contextualKeys?.Serialize(record.Key, scratch.Key, new(record.Topic, isKey: true, scratch.EditableHeaders))
-                ?? _keys.Serialize(record.Key, scratch.Key);
+            var hasKey = _isContextual ? SerializeKeyInContext(ref record, scratch) : _keys.Serialize(record.Key, scratch.Key);
             var key = hasKey ? scratch.Key.Written : OptionalBytes.Null;
             var needsScheduleTopic = record.NeedsScheduleTopic;
             bool hasValue;
@@ -201,6 +197,19 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool SerializeValue(in ProduceRecord<TKey, TValue> record, ProducerScratch scratch) =>
+        _isContextual ? SerializeValueInContext(record, scratch) : _values.Serialize(record.Value, scratch.Value);
+
+    // Inlined, the copy of the record and the context would enlarge the frame that every plain record must clear.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool SerializeKeyInContext(ref ProduceRecord<TKey, TValue> record, ProducerScratch scratch)
+    {
+        record = record with { Headers = scratch.CopyHeaders(record.Headers) };
+        return _contextualKeys?.Serialize(record.Key, scratch.Key, new(record.Topic, isKey: true, scratch.EditableHeaders))
+            ?? _keys.Serialize(record.Key, scratch.Key);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool SerializeValueInContext(in ProduceRecord<TKey, TValue> record, ProducerScratch scratch) =>
         _contextualValues?.Serialize(record.Value, scratch.Value, new(record.Topic, isKey: false, scratch.EditableHeaders))
         ?? _values.Serialize(record.Value, scratch.Value);
 

@@ -18,9 +18,12 @@ internal sealed class RecordPartitioner(string topic, ProducerSettings settings)
     public int Choose(in SerializedRecord record, int partitions, out CallFailure? failure)
     {
         failure = null;
-        return _isPlain && record.Id is null
-            ? KeyPartitioner.GetPartition(record.Key, _keyHash, partitions)
-            : ChooseSpecial(record, partitions, out failure);
+        if (!_isPlain || record.Id is not null)
+        {
+            return ChooseSpecial(record, partitions, out failure);
+        }
+
+        return record.Key.HasValue ? KeyPartitioner.GetPartition(record.Key, _keyHash, partitions) : -1;
     }
 
     // The stack buffer and the exception handler would slow down every record.
