@@ -17,9 +17,7 @@ public sealed unsafe class BufferLease
     private readonly BufferPool? _pool;
     private readonly int _leadBytes;
     private int _references;
-#if DEBUG
     private int _unwrittenBytes;
-#endif
 
     internal BufferLease(BufferPool? pool, int capacityBytes)
     {
@@ -86,19 +84,19 @@ public sealed unsafe class BufferLease
         }
     }
 
-    /// <summary>Declares that nothing at or after this position is written, so that debug builds poison only the bytes before it.</summary>
-    [System.Diagnostics.Conditional("DEBUG")]
+    /// <summary>Declares that nothing at or after this position is written, so that only the bytes before it are poisoned.</summary>
     public void SetWrittenEnd(int end)
     {
-        CheckAlive();
-#if DEBUG
-        _unwrittenBytes = CapacityBytes - end;
-#endif
+        if (DebugChecks.AreEnabled)
+        {
+            CheckAlive();
+            _unwrittenBytes = CapacityBytes - end;
+        }
     }
 
     /// <summary>
-    /// Runs an action, and in a debug build then frees the blocks that it has rented on this thread and not released. A simulated node that
-    /// crashes releases nothing.
+    /// Runs an action, and with <see cref="DebugChecks"/> then frees the blocks that it has rented on this thread and not released. A
+    /// simulated node that crashes releases nothing.
     /// </summary>
     internal static void RunAndFree(Action action)
     {
@@ -138,16 +136,22 @@ public sealed unsafe class BufferLease
         Pointer = null;
     }
 
-    [System.Diagnostics.Conditional("DEBUG")]
-    private void Track() => _ = _references > 0 ? _tracked?.Add(this) : _tracked?.Remove(this);
+    private void Track()
+    {
+        if (DebugChecks.AreEnabled)
+        {
+            _ = _references > 0 ? _tracked?.Add(this) : _tracked?.Remove(this);
+        }
+    }
 
     private void CheckAlive() => Check.That(Volatile.Read(ref _references) > 0);
 
     private void Poison()
     {
-#if DEBUG
-        new Span<byte>(Pointer, CapacityBytes - _unwrittenBytes).Fill(0xDB);
-        _unwrittenBytes = 0;
-#endif
+        if (DebugChecks.AreEnabled)
+        {
+            new Span<byte>(Pointer, CapacityBytes - _unwrittenBytes).Fill(0xDB);
+            _unwrittenBytes = 0;
+        }
     }
 }

@@ -101,13 +101,13 @@ public sealed class Loop
     /// <summary>Whether the calling thread holds the token.</summary>
     public bool IsOwned => Volatile.Read(ref _holderThread) == Environment.CurrentManagedThreadId;
 
-    /// <summary>Asserts that the calling thread holds this loop's token. Compiled out of release builds.</summary>
-    [System.Diagnostics.Conditional("DEBUG")]
+    /// <summary>Asserts that the calling thread holds this loop's token, if <see cref="DebugChecks"/> are enabled.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void CheckOwned([CallerMemberName] string caller = "")
     {
-        if (!IsOwned)
+        if (DebugChecks.AreEnabled && !IsOwned)
         {
-            Check.That(false, $"{caller} was called without holding the token of loop {Name}");
+            FailUnowned(caller);
         }
     }
 
@@ -188,6 +188,8 @@ public sealed class Loop
 
     /// <inheritdoc cref="IClock.TakeCoreWaitUs"/>
     public long TakeCoreWaitUs() => _clock.TakeCoreWaitUs();
+
+    private void FailUnowned(string caller) => Check.That(false, $"{caller} was called without holding the token of loop {Name}");
 
     private bool TryTakeInline() => Host.RunsInline && Interlocked.CompareExchange(ref _token, Running, Idle) == Idle;
 

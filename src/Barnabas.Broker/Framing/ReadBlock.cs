@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Bytes;
 
 namespace Barnabas.Broker.Framing;
@@ -48,6 +49,11 @@ internal sealed class ReadBlock
         _start = 0;
     }
 
-    [System.Diagnostics.Conditional("DEBUG")]
-    private void Poison(int end) => _block!.Span[..end].Fill(0xDB);
+    private void Poison(int end)
+    {
+        if (DebugChecks.AreEnabled)
+        {
+            _block!.Span[..end].Fill(0xDB);
+        }
+    }
 }

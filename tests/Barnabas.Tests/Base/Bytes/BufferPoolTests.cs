@@ -23,7 +23,6 @@ public sealed class BufferPoolTests
         Assert.NotSame(lease, pool.Rent());
     }
 
-#if DEBUG
     [Fact]
     public void Returned_buffer_is_poisoned()
     {
@@ -33,7 +32,6 @@ public sealed class BufferPoolTests
         lease.Release();
         Assert.Equal(-1, pool.Rent().Span.IndexOfAnyExcept((byte)0xDB));
     }
-#endif
 
     [Fact]
     public void Pool_retains_at_most_its_limit()
