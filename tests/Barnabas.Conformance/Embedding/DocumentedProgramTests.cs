@@ -27,6 +27,7 @@ public sealed class DocumentedProgramTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Kafka_config_keys_apply_and_a_given_data_directory_is_kept()
     {
         using var folder = new TempFolder();

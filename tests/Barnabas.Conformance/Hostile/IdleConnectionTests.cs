@@ -6,6 +6,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Hostile;
 
 /// <summary>Measures the resource usage of idle connections.</summary>
+[Trait("Category", "Slow")]
 public sealed class IdleConnectionTests
 {
     private const int Connections = 2000;

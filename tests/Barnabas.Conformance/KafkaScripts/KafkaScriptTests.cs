@@ -8,15 +8,16 @@ public sealed class KafkaScriptTests
 {
     [ProgramTheory]
     [InlineData("topics")]
-    [InlineData("records", Traits = ["Category", "Slow"])]
-    [InlineData("groups", Traits = ["Category", "Slow"])]
-    [InlineData("settings", Traits = ["Category", "Slow"])]
-    [InlineData("quotas", Traits = ["Category", "Slow"])]
+    [InlineData("records")]
+    [InlineData("groups")]
+    [InlineData("settings")]
+    [InlineData("quotas")]
     [InlineData("storage")]
     [InlineData("acls")]
-    [InlineData("users", Traits = ["Category", "Slow"])]
+    [InlineData("users")]
     [InlineData("tokens")]
-    [InlineData("cluster", Traits = ["Category", "Slow"])]
+    [InlineData("cluster")]
+    [Trait("Category", "Slow")]
     public void Output_matches_Kafkas_tools(string name)
     {
         var transcript = new Transcript(name);
@@ -36,6 +37,7 @@ public sealed class FormattedDirectoryTests
     [ProgramTheory]
     [InlineData("--standalone")]
     [InlineData(null)]
+    [Trait("Category", "Slow")]
     public void Barnabas_starts_on_the_formatted_directory(string? option) => FormatAndStart(BrokerKind.Barnabas, option);
 
     [Trait("Category", "Slow")]

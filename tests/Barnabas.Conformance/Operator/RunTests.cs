@@ -112,6 +112,7 @@ public sealed class RunTests
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Idle_broker_logs_nothing_and_uses_almost_no_CPU()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);

@@ -47,6 +47,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Data_directory_of_a_running_broker_is_not_touched()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
@@ -59,6 +60,7 @@ public sealed class StartErrorTests : IDisposable
     [InlineData("cluster.id", "cluster.id=")]
     [InlineData("cluster.id", "#")]
     [InlineData("version", "version=7")]
+    [Trait("Category", "Slow")]
     public void Invalid_meta_properties_are_rejected(string key, string line)
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
@@ -89,6 +91,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Directory_of_another_node_is_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);

@@ -19,7 +19,6 @@ public sealed partial class MirrorPageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
-    [Trait("Category", "Basic")]
     public void Mirror_commands_print_what_the_page_shows()
     {
         PageRunner.WaitUntilReady(_runner.Launch(StartSource), _runner.Launch(StartTarget));

@@ -13,7 +13,6 @@ public sealed partial class SchedulePageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
-    [Trait("Category", "Basic")]
     public void Commands_print_what_the_pages_show()
     {
         _runner.Start("barnabas start --listen 9092");

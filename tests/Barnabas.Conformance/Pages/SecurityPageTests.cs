@@ -35,6 +35,7 @@ public sealed class SecurityPageTests : IDisposable
     public void Dispose() => _reader.Dispose();
 
     [ProgramFact(Need.PrivateNetwork)]
+    [Trait("Category", "Slow")]
     public void A_listener_with_TLS_takes_a_certificate_of_which_rules_make_a_name()
     {
         const string Tls = "--brokers localhost:9093 -X security.protocol=SSL -X ssl.ca.location=authority.pem";
@@ -68,6 +69,7 @@ public sealed class SecurityPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Nodes_log_in_at_each_other_with_passwords()
     {
         ChildProcess[] nodes =
@@ -97,6 +99,7 @@ public sealed class SecurityPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Rules_are_added_and_removed_and_a_denial_is_audited()
     {
         Start(WithBob, Authorizer, "barnabas.audit.file=audit.jsonl");
@@ -127,6 +130,7 @@ public sealed class SecurityPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void In_the_shadow_nothing_is_denied_and_the_log_says_what_would_be()
     {
         var broker = Start(WithBob, Authorizer, Snippets.With("docs/secure/authorization.md", "barnabas.authorizer.shadow"));
@@ -135,6 +139,7 @@ public sealed class SecurityPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Who_may_not_see_what_a_topic_needs_is_not_told_whether_a_node_can_be_stopped()
     {
         const string Query = "KAFKA_BOOTSTRAP_SERVERS= barnabas cluster can-stop 1 --command-config bob.properties";
@@ -148,6 +153,7 @@ public sealed class SecurityPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Quotas_are_set_and_removed()
     {
         Start(Listeners);

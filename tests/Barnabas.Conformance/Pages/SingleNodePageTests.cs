@@ -14,6 +14,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Health_and_metrics_are_served_over_HTTP()
     {
         _runner.Start($"{Snippets.With("docs/operate/monitoring.md", "barnabas.http.listen").TrimEnd()} {ListenOnDefaultPort}");
@@ -27,6 +28,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Example_configuration_starts_a_broker()
     {
         _runner.Write("server.properties", Snippets.With("docs/reference/configuration.md", "num.partitions=3"));
@@ -36,6 +38,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Config_providers_resolve_environment_variables_and_files()
     {
         _runner.Write("server.properties", Snippets.With("docs/reference/configuration.md", "config.providers="));
@@ -47,6 +50,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact(Need.PrivateNetwork)]
+    [Trait("Category", "Slow")]
     public void Listener_with_SASL_may_accept_remote_connections()
     {
         _runner.Start(Snippets.With("docs/deploy/listeners.md", "--user admin"));
@@ -55,6 +59,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact(Need.PrivateNetwork)]
+    [Trait("Category", "Slow")]
     public void Unauthenticated_public_listener_requires_the_insecure_flag()
     {
         var command = Snippets.Commands(Snippets.With("docs/deploy/listeners.md", "start --insecure-allow-public")).Single();
@@ -79,6 +84,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Librdkafka_accepts_the_workaround_for_hanging_transactions()
     {
         _runner.Start($"barnabas start {ListenOnDefaultPort}");

@@ -5,7 +5,6 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Pages;
 
 /// <summary>Follows the README and the cluster tutorial, and compares the output with what the pages show.</summary>
-[Trait("Category", "Slow")]
 public sealed partial class TutorialPageTests : IDisposable
 {
     private readonly PageRunner _runner = new();
@@ -13,7 +12,6 @@ public sealed partial class TutorialPageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
-    [Trait("Category", "Basic")]
     public void Readme_starts_a_broker_and_round_trips_a_record()
     {
         var start = Snippets.Commands(Snippets.With("README.md", "./barnabas start"))[0];
@@ -24,7 +22,6 @@ public sealed partial class TutorialPageTests : IDisposable
     }
 
     [ProgramFact]
-    [Trait("Category", "Basic")]
     public void Tutorial_cluster_keeps_working_while_a_broker_is_stopped()
     {
         _runner.Write("cluster.properties", Snippets.With("docs/get-started/tutorial-cluster.md", "controller.quorum.voters"));

@@ -14,7 +14,6 @@ public sealed class WorkQueuePageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
-    [Trait("Category", "Basic")]
     public void Commands_print_what_the_page_shows()
     {
         _runner.Start("barnabas start --listen 9092");

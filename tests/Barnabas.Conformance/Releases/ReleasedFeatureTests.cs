@@ -24,7 +24,6 @@ public sealed class ReleasedFeatureTests
         ];
 
     [ProgramTheory, MemberData(nameof(Archives))]
-    [Trait("Category", "Basic")]
     public void Schedules_share_groups_mirrors_and_captures_of_a_release_continue(string name)
     {
         var isKilled = name.EndsWith("-killed", StringComparison.Ordinal);

@@ -83,6 +83,7 @@ public sealed class ConfluentClientTests(RegistryFixture fixture) : IClassFixtur
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Json_serializer_validates_with_a_referenced_schema()
     {
         await _client.RegisterSchemaAsync("item", new Schema("""{"type":"object","required":["name"]}""", SchemaType.Json));

@@ -37,6 +37,7 @@ public sealed class SerializerExchangeTests(RegistryFixture fixture) : IClassFix
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Avro_records_are_exchanged_with_an_ID_or_a_GUID()
     {
         var serde = await _ours.CreateAvroSerdeAsync<Purchase>(Subject);

@@ -8,11 +8,11 @@ namespace Barnabas.Conformance.Security;
 /// Checks the response of every API to users who authenticate with PLAIN and SCRAM. Apache Kafka, if it is installed, verifies or rewrites
 /// the recorded responses, and Barnabas must match them.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class AclResponseTests
 {
     private const string Modules = "org.apache.kafka.common.security.";
 
-    [Trait("Category", "Slow")]
     [PeerFact(Need.Kafka44)]
     public void Kafka_matches_the_recorded_responses_for_each_user() => Play(BrokerKind.Kafka44);
 

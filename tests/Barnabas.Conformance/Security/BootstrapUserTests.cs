@@ -5,6 +5,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Security;
 
 /// <summary>Tests <c>barnabas start --user</c>, which requires a password from the cluster's first moment.</summary>
+[Trait("Category", "Slow")]
 public sealed class BootstrapUserTests : IDisposable
 {
     private readonly TempFolder folder = new();

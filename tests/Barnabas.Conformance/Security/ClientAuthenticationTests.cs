@@ -55,6 +55,7 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
         );
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Barnabas_command_line() => RunAll(cases.All("program"), testCase =>
         {
             Run(testCase.Password, ["produce", testCase.Topic, "-X", "max.block.ms=120000"], $"{testCase.Name}\n").Succeeded();

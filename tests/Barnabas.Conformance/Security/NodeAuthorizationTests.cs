@@ -6,6 +6,7 @@ namespace Barnabas.Conformance.Security;
 /// <summary>
 /// Nodes whose principals lack ClusterAction deny each other and never start. The log must say which line of the configuration to change.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class NodeAuthorizationTests : IDisposable
 {
     private readonly TempFolder folder = new();

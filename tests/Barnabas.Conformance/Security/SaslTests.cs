@@ -68,6 +68,7 @@ public sealed class SaslTests : IDisposable
 
     /// <summary>This runs against the native program, because trimming could remove code that token validation needs.</summary>
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Signed_token_is_accepted_unless_its_key_issuer_or_audience_is_wrong()
     {
         const string Issuer = "https://id.example.org";
@@ -146,6 +147,7 @@ public sealed class SaslTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void User_commands_list_add_and_remove_users()
     {
         var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
@@ -176,6 +178,7 @@ public sealed class SaslTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Health_and_can_stop_commands_authenticate()
     {
         var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));

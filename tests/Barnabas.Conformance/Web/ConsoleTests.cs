@@ -24,6 +24,7 @@ public sealed class ConsoleTests(ITestOutputHelper output)
     public void Scripts_pass_ESLint_and_the_type_checker() => Command.Run("npm", ["--prefix", Folder, "run", "check"]).Succeeded();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Each_node_of_a_local_cluster_serves_the_console_and_stops_with_a_tail_open()
     {
         using var data = new TempFolder();

@@ -44,6 +44,7 @@ public sealed class AdminEdgeCaseTests
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Feature_at_level_zero_is_not_listed_as_finalized()
     {
         var nodes = BrokerProcess.StartQuorum(3);

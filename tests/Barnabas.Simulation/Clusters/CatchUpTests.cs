@@ -3,6 +3,7 @@ using Barnabas.Simulation.Faults;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>Tests the pace of a follower that catches up while producers write.</summary>
+[Trait("Category", "Slow")]
 public sealed class CatchUpTests
 {
     [Fact]

@@ -69,6 +69,7 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void New_partition_does_not_wait_for_the_timeout_of_a_parked_fetch()
     {
         _world.IsWriting = false;

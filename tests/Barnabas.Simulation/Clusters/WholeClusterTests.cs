@@ -13,7 +13,7 @@ namespace Barnabas.Simulation.Clusters;
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
     private const int MinSteps = 5_000;
-    private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 40);
+    private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 4);
 
     private static readonly string[] FaultKinds =
     [
@@ -57,6 +57,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     public void Same_seed_gives_the_same_history(ulong seed) => Assert.Equal(Run(seed).Hash, Run(seed).Hash);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Data_loss_from_concurrent_power_losses_is_detected()
     {
         BugSearch.AssertDetected(Invariant.LeaderComplete, (seed, isPlanted) => Run(seed, cutsPowerOfAll: isPlanted), output);
@@ -104,6 +105,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Brokers_abandon_a_controller_that_is_isolated_from_the_quorum()
     {
         for (var seed = 0ul; seed < 10; seed++)

@@ -40,7 +40,6 @@ public sealed class FeatureTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Category", "Basic")]
     public void Same_seed_gives_the_same_history()
     {
         var plan = Enumerable

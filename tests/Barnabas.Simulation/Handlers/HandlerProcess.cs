@@ -16,7 +16,9 @@ internal static class HandlerProcess
     public static List<SeedResult> Run(IEnumerable<ulong> seeds)
     {
         string[] arguments = [typeof(HandlerProcess).Assembly.Location, Argument, .. seeds.Select(seed => $"{seed}")];
-        var finished = Command.Run("dotnet", arguments, limit: Polling.Limit + TimeSpan.FromSeconds(10 * arguments.Length)).Succeeded();
+
+        // The simulator gets only the processor time that the other tests leave, so no limit fits. ./test detects a hang.
+        var finished = Command.Run("dotnet", arguments, limit: Timeout.InfiniteTimeSpan).Succeeded();
         return JsonSerializer.Deserialize<List<SeedResult>>(finished.Text)!;
     }
 

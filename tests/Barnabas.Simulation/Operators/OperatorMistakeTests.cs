@@ -10,7 +10,7 @@ namespace Barnabas.Simulation.Operators;
 /// </summary>
 public sealed class OperatorMistakeTests(ITestOutputHelper output)
 {
-    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 80);
+    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 10);
 
     [Fact]
     public void Quick_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Quick);

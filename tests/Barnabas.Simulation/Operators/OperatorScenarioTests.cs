@@ -14,6 +14,7 @@ public sealed class OperatorScenarioTests
     public OperatorScenarioTests() => Check.OnFailure = _ => { };
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public void Voter_without_metadata_waits_for_the_voter_that_has_it_despite_CLUSTER_ID(bool keepsMetaProperties)
     {
         var world = Start(ClusterLayout.StaticQuorum);
@@ -46,6 +47,7 @@ public sealed class OperatorScenarioTests
     [Theory]
     [InlineData(false, false, false), InlineData(true, false, false), InlineData(false, true, false), InlineData(true, true, false)]
     [InlineData(false, false, true), InlineData(true, false, true)]
+    [Trait("Category", "Slow")]
     public void Broker_rejects_a_wiped_controller_at_every_start(bool takesSnapshots, bool isStopped, bool hasOldFormat)
     {
         var world = new OperatorWorld(2, ClusterLayout.OneController, takesSnapshots: takesSnapshots);
@@ -91,6 +93,7 @@ public sealed class OperatorScenarioTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Broker_that_has_seen_a_fork_accepts_no_snapshot_after_a_restart()
     {
         var world = new OperatorWorld(2, ClusterLayout.OneController, takesSnapshots: true);
@@ -191,6 +194,7 @@ public sealed class OperatorScenarioTests
 
     [Theory]
     [InlineData(ClusterLayout.StaticQuorum), InlineData(ClusterLayout.DynamicQuorum), InlineData(ClusterLayout.OneController)]
+    [Trait("Category", "Slow")]
     internal void Node_with_a_replaced_metadata_disk_fetches_the_metadata_and_serves_its_partitions(ClusterLayout layout)
     {
         var world = Start(layout, hasTwoDirectories: true);
@@ -204,6 +208,7 @@ public sealed class OperatorScenarioTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public void Only_replica_on_a_replaced_disk_is_offline_until_an_unclean_election(bool hasTwoDirectories)
     {
         var world = Start(ClusterLayout.StaticQuorum, hasTwoDirectories);
@@ -245,6 +250,7 @@ public sealed class OperatorScenarioTests
     }
 
     [Theory, InlineData(false, true), InlineData(true, true), InlineData(false, false), InlineData(true, false)]
+    [Trait("Category", "Slow")]
     public void Old_copy_of_the_last_leader_is_not_elected(bool hasTwoDirectories, bool isCopyClean)
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories);
@@ -277,6 +283,7 @@ public sealed class OperatorScenarioTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Firewall_that_rejects_controllers_gets_no_broker_fenced()
     {
         foreach (var layout in (ClusterLayout[])[ClusterLayout.ThreeControllers, ClusterLayout.StaticQuorum])

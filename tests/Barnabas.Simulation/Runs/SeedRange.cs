@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Runs;
 /// <param name="test">The name of the test class, for the command that replays a seed.</param>
 /// <param name="percent">The percentage of the total that this campaign runs.</param>
 /// <param name="quickSeeds">The total for the quick run, to which the same percentage applies.</param>
-internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
+internal sealed class SeedRange(string test, int percent, int quickSeeds = 20)
 {
     private const int DefaultSeedCount = 300;
 

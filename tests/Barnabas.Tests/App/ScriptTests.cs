@@ -19,7 +19,7 @@ public sealed class ScriptTests : IDisposable
     {
         Directory.CreateDirectory(GetPath("checkout/src"));
         Directory.CreateDirectory(GetPath("checkout/bench"));
-        Directory.CreateDirectory(GetPath("checkout/tests"));
+        Directory.CreateDirectory(GetPath("checkout/tools"));
         Directory.CreateDirectory(GetPath("bin"));
         foreach (
             var name in new[]
@@ -29,7 +29,7 @@ public sealed class ScriptTests : IDisposable
                 "package",
                 "bench/compare",
                 "bench/build",
-                "tests/isolate",
+                "tools/dotnet-build",
                 "global.json",
                 "Directory.Build.props",
                 "Directory.Packages.props",
@@ -118,8 +118,9 @@ public sealed class ScriptTests : IDisposable
         }
 
         Assert.EndsWith("\"ready\": version\n", Run("bin/barnabas", "version"));
-        Assert.Contains("unknown project 'none'", Run("bin/test", "--only", "none"));
-        Assert.DoesNotContain("building the program", Run("bin/test", "--only", "none"));
+        Directory.CreateDirectory(GetPath("checkout/artifacts/test-runner"));
+        Run("bin/test", "--only", "tests");
+        Assert.Equal("dotnet artifacts/test-runner/Barnabas.TestRunner.dll --only tests", ReadCalls()[^1]);
         Assert.Contains("there is no package 'windows'", Run("bin/package", "windows"));
         Run("bin/compare");
         var project = GetPath("checkout/bench/Barnabas.Compare");
@@ -191,14 +192,6 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("barnabas: BARNABAS_BUILD is 'nativ'; set it to native or managed, or unset it\n", Build("nativ"));
 
     [PeerFact(Need.Linux)]
-    public void Filter_that_matches_no_test_is_reported()
-    {
-        var output = Run("checkout/test", "--only", "tests", "--filter", "NoSuchTest");
-        Assert.Contains("no test matches 'NoSuchTest'", output);
-        Assert.EndsWith("0 passed, 0 failed, 0 skipped\n", output);
-    }
-
-    [PeerFact(Need.Linux)]
     public void Managed_program_uses_the_runtime_of_the_dotnet_command()
     {
         Build("");
@@ -208,109 +201,23 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    public void Runtime_settings_of_the_build_do_not_reach_the_program()
+    {
+        Build("");
+        WriteScript("checkout/artifacts/barnabas/barnabas", "echo \"gen0 '$DOTNET_GCgen0size'\"");
+        WriteScript("bin/dotnet", """[ "$1" != publish ] || { echo "$DOTNET_GCgen0size" >"$CALLS"; cp -r artifacts/barnabas "$6"; }""");
+        MakeStale();
+        Assert.EndsWith("gen0 ''\n", Build(""));
+        Assert.StartsWith("0x", Assert.Single(ReadCalls()));
+    }
+
+    [PeerFact(Need.Linux)]
     public void Lock_file_that_a_restore_rewrote_causes_no_build()
     {
         Build("");
         File.WriteAllText(GetPath("checkout/src/packages.lock.json"), "");
         File.SetLastWriteTimeUtc(GetPath("checkout/src/packages.lock.json"), DateTime.UtcNow.AddMinutes(1));
         Assert.Equal("\"ready\": version\n", Build(""));
-    }
-
-    [PeerTheory(Need.Linux)]
-    [InlineData("build", "exit 1", "does not build")]
-    [InlineData("test", "exit 0", "no test ran")]
-    [InlineData("test", "exit 134", "ended with code 134")]
-    [InlineData("test", @"printf 'Total tests: 1\n Failed: 1\n'; exit 1", "1 failed")]
-    public void Failure_of_one_project_fails_the_run(string step, string failure, string message)
-    {
-        WriteScript(
-            "bin/dotnet",
-            $"""
-            case "$1 $2" in {step}*Client*) {failure} ;; esac
-            printf 'Total tests: 1\n Passed: 1\n'
-            """
-        );
-        WriteScript("bin/run", "checkout/test --quick; echo \"exit code $?\"");
-        var output = Run("bin/run");
-        Assert.Contains(message, output);
-        Assert.EndsWith("4 passed, 1 failed, 0 skipped\nexit code 1\n", output);
-    }
-
-    [PeerTheory(Need.Linux)]
-    [InlineData("simulation"), InlineData("tests"), InlineData("client")]
-    public void Ctrl_C_stops_the_tests(string project)
-    {
-        WriteScript("bin/dotnet", """[ "$1" != test ] || { kill -INT 0; : >"$CALLS"; }""");
-        WriteScript(
-            "bin/interrupt",
-            $"""
-            setsid env --default-signal=INT checkout/test --quick --only {project} &
-            wait $!
-            echo "exit code $?"
-            """
-        );
-        Assert.Matches("(?s)waiting for the running tests.*exit code 130", Run("bin/interrupt"));
-        Assert.False(File.Exists(GetPath("calls")));
-    }
-
-    [PeerFact(Need.Linux)]
-    public void Failed_installation_stops_the_simulator()
-    {
-        WriteScript("bin/dotnet", """[ "$1" != test ] || { : >"$CALLS"; exec sleep 600; }""");
-        WriteScript("checkout/tests/install-clients", """until [ -e "$CALLS" ]; do sleep 0.1; done; exit 1""");
-        Assert.EndsWith(
-            "failed: installing the third-party clients\n0 passed, 1 failed, 0 skipped\n",
-            Run("checkout/test", "--quick", "--install-clients")
-        );
-    }
-
-    [PeerFact(Need.Linux)]
-    public void Second_run_cannot_replace_the_results_of_a_running_one()
-    {
-        WriteScript("bin/dotnet", """case "$1 $2" in test*Client*) ./test --quick --only tests >"$CALLS" 2>&1 ;; esac""");
-        Run("checkout/test", "--quick", "--only", "client");
-        Assert.Contains("another ./test is running", Assert.Single(ReadCalls()));
-    }
-
-    [PeerFact(Need.Linux)]
-    public void Hanging_test_is_named()
-    {
-        WriteScript(
-            "bin/dotnet",
-            """
-            [ "$1" = test ] || exit 0
-            while [ "$1" != --results-directory ]; do shift; done
-            mkdir -p "$2/1"
-            echo '<Test Name="T.Good" DisplayName="T.Good" Source="t.dll" Completed="True" />' >"$2/1/Sequence_1.xml"
-            echo '<Test Name="T.Hangs" DisplayName="T.Hangs" Source="t.dll" Completed="False" />' >>"$2/1/Sequence_1.xml"
-            exit 1
-            """
-        );
-        Directory.CreateDirectory(GetPath("checkout/artifacts/barnabas"));
-        WriteScript("checkout/artifacts/barnabas/barnabas", "");
-        var output = Run("checkout/test", "--only", "tests");
-        Assert.Contains("these tests were running: T.Hangs\n", output);
-        Assert.DoesNotContain("T.Good", output);
-    }
-
-    [PeerFact(Need.Linux)]
-    public void Skipped_tests_are_counted_by_reason_and_named_in_a_file()
-    {
-        WriteScript(
-            "bin/dotnet",
-            """
-            [ "$1" = test ] || exit 0
-            skip() { printf '[xUnit.net 00:00:01.00]     %s [SKIP]\n[xUnit.net 00:00:01.00]       %s\n' "$1" "$2"; }
-            skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'
-            printf 'Total tests: 4\n     Passed: 1\n    Skipped: 3\n'
-            """
-        );
-        var output = Run("checkout/test", "--quick", "--only", "tests");
-        Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", output);
-        Assert.Equal(
-            ["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"],
-            File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt"))
-        );
     }
 
     [PeerFact(Need.Linux)]

@@ -14,7 +14,6 @@ using static Barnabas.Shared.ShareSessionClient;
 namespace Barnabas.Tests.Embedded;
 
 /// <summary>Tests dead letters that node 1 writes to node 2.</summary>
-[Trait("Category", "Slow")]
 public sealed class DeadLetterTests : IAsyncLifetime
 {
     private const string Letters = "dlq.jobs";
@@ -79,6 +78,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Letter_is_exempt_from_schema_validation()
     {
         await _admin.Configs.SetAsync(ConfigResource.Topic(Letters), ScheduleBroker.Parse("confluent.value.schema.validation=true")!);
@@ -88,6 +88,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Letter_is_retried_until_the_brokers_may_write_it_and_the_diagnosis_names_the_permission()
     {
         var faults = _cluster.GetFaults(2);
@@ -110,7 +111,6 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Category", "Basic")]
     public void Large_record_is_copied_compressed_and_an_omitted_copy_is_logged()
     {
         var random = new byte[150_000];
@@ -123,6 +123,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
 
     [Theory]
     [InlineData(100), InlineData(1000)]
+    [Trait("Category", "Slow")]
     public async Task Letter_reaches_a_local_compressed_topic_with_a_small_record_limit(int maxBytes)
     {
         var configs = $"errors.deadletterqueue.group.enable=true compression.type=lz4 max.decompressed.message.bytes={maxBytes}";

@@ -8,7 +8,6 @@ using static Barnabas.Tests.Registry.TestRegistry;
 
 namespace Barnabas.Tests.Registry;
 
-[Trait("Category", "Slow")]
 public sealed class ClusterTests : IAsyncLifetime
 {
     private readonly TestRegistry[] _registries = new TestRegistry[3];
@@ -27,7 +26,6 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Category", "Basic")]
     public async Task Concurrent_registrations_keep_their_IDs_while_leaders_are_killed()
     {
         ConcurrentDictionary<int, string> acknowledged = [];
@@ -74,6 +72,7 @@ public sealed class ClusterTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("barnabas.registry.timeout.ms")]
+    [Trait("Category", "Slow")]
     public async Task Outage_serves_known_IDs_and_never_reports_a_missing_schema()
     {
         var (registry, faults) = await SelectFollowerAsync();
@@ -88,6 +87,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Lost_response_repeats_neither_a_registration_nor_a_deletion()
     {
         var (registry, faults) = await SelectFollowerAsync();

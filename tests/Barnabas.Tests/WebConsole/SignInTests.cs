@@ -7,7 +7,6 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Barnabas.Tests.WebConsole;
 
-[Trait("Category", "Slow")]
 public sealed class SignInTests : IAsyncLifetime
 {
     private readonly FakeTimeProvider _time = new();
@@ -28,7 +27,6 @@ public sealed class SignInTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("barnabas.console.listener.name")]
-    [Trait("Category", "Basic")]
     public async Task Nothing_is_served_before_a_sign_in_or_after_a_sign_out()
     {
         var topic = await _console.CreateTopicAsync(1, "private");
@@ -49,6 +47,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Cookie_is_random_protected_and_worthless_after_a_sign_out()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseCookies = false, AllowAutoRedirect = false })
@@ -70,6 +69,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Ninth_sign_in_of_a_principal_ends_its_least_recently_used_one()
     {
         await _browser.SignInAsync("admin");
@@ -86,6 +86,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Sign_in_ends_after_30_minutes_without_an_action_of_the_visitor()
     {
         await _browser.SignInAsync("admin");
@@ -99,6 +100,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Failed_sign_ins_are_limited_also_between_successful_ones()
     {
         using var other = _console.CreateBrowser();
@@ -114,6 +116,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Program_authenticates_with_a_password_or_a_forwarded_token()
     {
         var topic = await _console.CreateTopicAsync();
@@ -146,6 +149,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Every_page_opens_for_a_user_without_permissions_and_reveals_nothing()
     {
         var topic = await _console.CreateTopicAsync(1, "private");
@@ -202,6 +206,7 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task SCRAM_user_signs_in_and_cannot_remove_the_own_credentials()
     {
         await _console.Admin.Users.SetPasswordAsync("admin", "scram");
@@ -211,6 +216,7 @@ public sealed class SignInTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Slow")]
     public async Task Changed_password_ends_a_sign_in_and_its_streams_within_a_minute(bool usesHeader)
     {
         var topic = await _console.CreateTopicAsync();

@@ -8,7 +8,6 @@ using static Barnabas.Tests.App.Commands.OperatedCluster;
 
 namespace Barnabas.Tests.App.Commands;
 
-[Trait("Category", "Slow")]
 public sealed class ClusterCommandTests : IAsyncLifetime
 {
     private OperatedCluster _cluster = null!;
@@ -20,7 +19,6 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    [Trait("Category", "Basic")]
     public async Task Rebalance_and_replication_factor_change_only_with_execute()
     {
         await _cluster.CreateTopicAsync("t", string.Join(',', Enumerable.Repeat(1, 6)), isFilled: true);
@@ -44,6 +42,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Interrupted_move_keeps_running_and_the_operators_throttles_survive_its_cancellation_and_completion()
     {
         await _cluster.CreateTopicAsync("t", "1,1,1", isFilled: true);
@@ -86,6 +85,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Plan_file_is_read_in_any_encoding_and_an_invalid_one_changes_nothing()
     {
         await _cluster.CreateTopicAsync("t", "1,1");
@@ -124,6 +124,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Elections_restore_the_preferred_leader_and_warn_before_losing_data()
     {
         await _cluster.CreateTopicAsync("t", "3:1");
@@ -149,6 +150,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Decommission_resumes_after_an_interruption_at_every_step()
     {
         await _cluster.CreateTopicAsync("t", "3:1,2:3,3:2", isFilled: true);

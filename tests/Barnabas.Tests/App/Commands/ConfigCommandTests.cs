@@ -3,11 +3,9 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.App.Commands;
 
 [Collection(CommandsCollection.Name)]
-[Trait("Category", "Slow")]
 public sealed class ConfigCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    [Trait("Category", "Basic")]
     public async Task Config_is_set_unset_and_shown_with_its_source()
     {
         var result = await shell.RunAsync(
@@ -54,6 +52,7 @@ public sealed class ConfigCommandTests(CommandShell shell)
     [InlineData("get topics near", "unknown resource type 'topics'; expected 'topic NAME', 'broker ID', 'broker all' or 'group NAME'")]
     [InlineData("", "config needs one of get, set, unset")]
     [InlineData("gte topic near", "config has no command 'gte'; did you mean 'get'?")]
+    [Trait("Category", "Slow")]
     public async Task Invalid_config_command_fails_with_a_one_line_error(string words, string message)
     {
         await shell.RunAsync("barnabas topic create near");

@@ -14,7 +14,6 @@ using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
 namespace Barnabas.Tests.Broker.Mirroring;
 
 /// <summary>Tests the brokers' part in promotions and failbacks.</summary>
-[Trait("Category", "Slow")]
 public sealed class MirrorPromotionTests : MirrorSites
 {
     private const string CorpusName = "barnabas-0.1.0-mirror1-killed";
@@ -28,6 +27,7 @@ public sealed class MirrorPromotionTests : MirrorSites
 
     [Theory, InlineData(false), InlineData(true)]
     [ConfigKey("barnabas.mirror.promoted.ends")]
+    [Trait("Category", "Slow")]
     public async Task First_record_of_a_new_producer_with_an_ID_of_the_source_is_stored_once(bool crashes)
     {
         await East.CreateTopicAsync();
@@ -51,7 +51,6 @@ public sealed class MirrorPromotionTests : MirrorSites
 
     [Fact]
     [ConfigKey("barnabas.mirror.forced")]
-    [Trait("Category", "Basic")]
     public async Task Planned_promotion_waits_for_the_group_offsets_and_forced_promotion_aborts_open_transactions()
     {
         await StartMirrorAsync();
@@ -70,6 +69,7 @@ public sealed class MirrorPromotionTests : MirrorSites
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Promotion_copies_the_latest_offsets_without_waiting_for_the_interval()
     {
         await StartMirrorAsync();
@@ -81,6 +81,7 @@ public sealed class MirrorPromotionTests : MirrorSites
 
     [Fact]
     [ConfigKey("barnabas.mirror.ends")]
+    [Trait("Category", "Slow")]
     public async Task Failback_truncates_the_tail_drops_late_markers_and_can_be_promoted_again()
     {
         await StartMirrorAsync();
@@ -101,6 +102,7 @@ public sealed class MirrorPromotionTests : MirrorSites
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Retry_of_a_state_change_succeeds_after_the_brokers_have_completed_it()
     {
         await StartMirrorAsync();
@@ -135,6 +137,7 @@ public sealed class MirrorPromotionTests : MirrorSites
     [InlineData("", 4, "that offset is inside a batch")]
     [InlineData("cleanup.policy=compact segment.ms=1 min.compaction.lag.ms=999999999", 3, "its log may be compacted up to 5")]
     [InlineData("cleanup.policy=compact", 3, "its log may be compacted up to 6", true)]
+    [Trait("Category", "Slow")]
     public async Task Failback_truncates_nothing_if_the_result_could_differ_from_the_source(
         string settings,
         long end,
@@ -161,6 +164,7 @@ public sealed class MirrorPromotionTests : MirrorSites
 
     /// <summary>BARNABAS_MAKE_CORPUS_MIRROR=1 creates the archive, which must never be regenerated.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Archived_directory_keeps_its_promoted_and_its_read_only_topic()
     {
         using var folder = new TempFolder();

@@ -8,7 +8,6 @@ using Barnabas.Tests.Cluster.Controller;
 namespace Barnabas.Tests.Broker.Node;
 
 /// <summary>Tests three combined nodes in a static quorum.</summary>
-[Trait("Category", "Slow")]
 public sealed class ThreeControllersTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];
@@ -37,7 +36,6 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
-    [Trait("Category", "Basic")]
     public async Task Metadata_changes_continue_when_any_node_stops()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
@@ -59,6 +57,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Static_quorum_can_be_upgraded_to_dynamic_and_then_changed()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));
@@ -109,6 +108,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Node_that_lost_its_disk_rejoins_once_the_others_are_caught_up()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));

@@ -10,7 +10,6 @@ using Barnabas.Tests.Embedded.Schedules;
 namespace Barnabas.Tests.Broker.Tiering;
 
 /// <summary>Tests the readers of remote records.</summary>
-[Trait("Category", "Slow")]
 public sealed class TieredReadTests : TieredNodes
 {
     [Fact]
@@ -31,6 +30,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Fetches_pass_the_gaps_of_a_formerly_compacted_topic()
     {
         Configure(Node, "log.cleaner.backoff.ms=20");
@@ -46,6 +46,7 @@ public sealed class TieredReadTests : TieredNodes
 
     [Theory]
     [InlineData("", 7), InlineData("hi", 10)]
+    [Trait("Category", "Slow")]
     public async Task Read_committed_finds_an_abort_marker_in_a_later_segment(string afterMarker, long localStart)
     {
         await StartAsync();
@@ -72,6 +73,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Read_committed_does_not_download_the_indexes_of_segments_without_aborts()
     {
         await StartWithHistoryAsync();
@@ -81,6 +83,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Timestamp_lookups_cover_both_tiers()
     {
         await StartAsync();
@@ -97,6 +100,7 @@ public sealed class TieredReadTests : TieredNodes
 
     [ConfigKey("remote.list.offsets.request.timeout.ms")]
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Timestamp_lookup_times_out_while_the_store_hangs()
     {
         await StartWithHistoryAsync("remote.list.offsets.request.timeout.ms=50");
@@ -105,6 +109,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Download_outlives_its_fetch()
     {
         await StartWithHistoryAsync();
@@ -115,6 +120,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Fetch_session_reads_many_remote_partitions_while_one_hangs()
     {
         await StartWithHistoryAsync(partitions: 7);
@@ -158,6 +164,7 @@ public sealed class TieredReadTests : TieredNodes
 
     [Theory]
     [InlineData("earliest", 0), InlineData("by_duration:PT1H", 3)]
+    [Trait("Category", "Slow")]
     public async Task Share_group_skips_nothing_in_an_outage_and_copies_a_remote_dead_letter(string reset, int first)
     {
         var id = await StartAsync();
@@ -199,6 +206,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Lag_scrape_estimates_the_age_without_a_download()
     {
         await StartAsync(broker: $"barnabas.http.listen={Ports.Take()}");
@@ -216,6 +224,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task History_that_exceeds_the_largest_cache_is_read_and_evicted()
     {
         await StartAsync();
@@ -229,6 +238,7 @@ public sealed class TieredReadTests : TieredNodes
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Share_group_with_read_committed_omits_aborted_remote_records()
     {
         var id = await StartAsync();
@@ -249,6 +259,7 @@ public sealed class TieredReadTests : TieredNodes
 
     [ConfigKey("remote.fetch.max.wait.ms")]
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Fetch_without_a_wait_still_waits_for_its_download()
     {
         await StartWithHistoryAsync("remote.fetch.max.wait.ms=600000");

@@ -4,7 +4,6 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Declarations;
 
-[Trait("Category", "Slow")]
 public sealed class ApplyTests : IAsyncLifetime
 {
     private const string Operator = """
@@ -21,7 +20,6 @@ public sealed class ApplyTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    [Trait("Category", "Basic")]
     public async Task File_of_the_manual_is_applied_only_with_execute_and_only_once()
     {
         await _cluster.ExecuteAsync("users: [{name: root, initialPassword: {file: password}}]");
@@ -45,6 +43,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Nothing_is_applied_if_the_cluster_would_reject_one_entry()
     {
         await _cluster.ExecuteAsync("topics: [{name: old, partitions: 2}]");
@@ -70,6 +69,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Plan_shows_the_schedules_that_grow_with_their_target()
     {
         await _cluster.ExecuteAsync(
@@ -87,6 +87,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Changed_password_replaces_the_old_one_for_every_mechanism()
     {
         const string yaml = "users: [{name: root, password: {file: password}}]";
@@ -104,6 +105,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Only_the_pruned_kinds_are_deleted_and_never_state_topics()
     {
         const string kept = """
@@ -133,6 +135,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Pruning_keeps_the_topics_of_captures_copies_and_dead_letters()
     {
         const string yaml = "topics: [{name: a}]";
@@ -159,6 +162,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Principal_with_a_wrong_type_causes_a_warning()
     {
         foreach (var (written, meant) in new[] { ("user:a", "User:a"), ("CN=system:a", "User:CN=system:a") })
@@ -169,6 +173,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Lockout_of_a_certificate_with_a_mapped_name_is_rejected()
     {
         var folder = _cluster.Folder;
@@ -190,6 +195,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Reviewed_plan_is_not_executed_after_the_cluster_has_changed()
     {
         const string yaml = "topics: [{name: a}]";
@@ -200,6 +206,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Lockout_needs_its_option()
     {
         const string alter = "- {principal: ops, operations: Alter, resource: cluster}\n",
@@ -218,6 +225,7 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Missing_permission_is_an_error_before_any_change()
     {
         await _cluster.ExecuteAsync(Operator + "- {principal: ops, operations: All, resource: 'topic:own*'}\ntopics: [{name: hidden}]");

@@ -7,13 +7,11 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
-[Trait("Category", "Slow")]
 public sealed class FailbackTests : MirroredClusters
 {
     private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
 
     [Fact]
-    [Trait("Category", "Basic")]
     public async Task Tail_has_every_record_that_the_promoted_cluster_lacks_or_has_aborted()
     {
         await MirrorAsync();
@@ -54,6 +52,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Records_at_offsets_that_the_old_source_has_lost_and_reused_are_saved()
     {
         await MirrorAsync();
@@ -72,6 +71,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Mirrored_records_that_the_promoted_cluster_has_lost_are_saved()
     {
         await East.WriteAsync("orders", "c", "d");
@@ -86,6 +86,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task History_that_only_this_cluster_has_is_deleted_only_with_consent()
     {
         await MirrorAsync("orders --own-retention");
@@ -103,6 +104,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task History_that_the_other_cluster_deletes_after_the_plan_stops_the_failback()
     {
         await MirrorAsync("orders --own-retention");
@@ -123,6 +125,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Transaction_whose_abort_marker_the_promoted_cluster_has_deleted_is_saved()
     {
         await MirrorAsync();
@@ -141,6 +144,7 @@ public sealed class FailbackTests : MirroredClusters
 
     [Fact]
     [ConfigKey("barnabas.mirror.failbacks")]
+    [Trait("Category", "Slow")]
     public async Task Failback_of_the_last_drill_is_rejected_although_both_promotions_have_the_same_offsets()
     {
         await MirrorAsync();
@@ -156,6 +160,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Mistakes_change_nothing()
     {
         await MirrorAsync();
@@ -194,6 +199,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Topics_that_truncation_cannot_repair_are_saved_and_copied_again()
     {
         string[] topics = ["compacted", "expired", "grown", "orders"];
@@ -229,6 +235,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Existing_file_is_never_overwritten_and_must_have_every_line()
     {
         var file = new TailFile(At("tail.jsonl"));
