@@ -46,7 +46,7 @@ try
 
     if (options.Publishes && exitCode == 0)
     {
-        new Publication(options.Checkout).Publish(results).ForEach(Console.WriteLine);
+        new Publication(options.Checkout).Publish(results);
         Console.WriteLine($"Updated {Publication.ResultsFile}, the tables and the charts.");
     }
     else if (options.Publishes && results.Workloads.Count > 0)

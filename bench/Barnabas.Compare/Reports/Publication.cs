@@ -10,15 +10,14 @@ internal sealed partial class Publication(string root)
     /// <summary>The published results, relative to the checkout.</summary>
     public const string ResultsFile = "bench/results.json";
 
-    private const string ChartFolder = "docs/reference/charts";
-    private static readonly string[] Pages = ["README.md", "docs/reference/benchmarks.md"];
+    private const string ChartFolder = "bench/charts";
+    private static readonly string[] Pages = ["README.md", "docs/reference/benchmarks.md", "bench/RESULTS.md"];
 
     private string ResultsPath => Path.Combine(root, ResultsFile);
 
     /// <summary>Merges results into the stored ones, without any baseline, and rewrites the tables and charts.</summary>
-    /// <returns>A message for each affected section that keeps its text, because its results are incomplete.</returns>
     /// <exception cref="InvalidOperationException">The conditions of a new result do not allow its publication.</exception>
-    public List<string> Publish(Results results)
+    public void Publish(Results results)
     {
         var stored = File.Exists(ResultsPath) ? Results.Load(ResultsPath) : Results.Empty();
         foreach (var workload in Catalog.All.Where(workload => results.Workloads.ContainsKey(workload.Name)))
@@ -39,13 +38,6 @@ internal sealed partial class Publication(string root)
         stored.Save(ResultsPath);
         Directory.CreateDirectory(Path.Combine(root, ChartFolder));
         files.ForEach(file => File.WriteAllText(Path.Combine(root, file.Path), file.Text));
-        return
-        [
-            .. from section in Catalog.Sections
-            let missing = stored.FindMissing(section.Workloads)
-            where missing.Length > 0 && section.Workloads.Any(workload => results.Workloads.ContainsKey(workload.Name))
-            select $"The section {section.Name} keeps its text until these workloads are published: {string.Join(',', missing)}",
-        ];
     }
 
     /// <summary>Returns the pages and charts that differ from the stored results.</summary>
@@ -77,12 +69,9 @@ internal sealed partial class Publication(string root)
             ),
         ];
 
-    // A block without complete results keeps its text, which then states where its figures come from.
     private static string RenderBlock(Match block, Results results) =>
-        Tables.Render(block.Groups["name"].Value, results) is { } text
-            ? $"{block.Groups["begin"]}{text}\n{block.Groups["end"]}"
-            : block.Value;
+        $"{block.Groups["begin"]}{Tables.Render(block.Groups["name"].Value, results)}\n{block.Groups["end"]}";
 
-    [GeneratedRegex(@"(?<begin><!-- bench/compare: (?<name>[\w-]+) -->\n).*?(?<end><!-- end -->)", RegexOptions.Singleline)]
+    [GeneratedRegex(@"(?<begin><!-- bench/compare: (?<name>[^\n]+?) -->\n).*?(?<end><!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Block();
 }

@@ -2,109 +2,143 @@ using Barnabas.Compare.Workloads;
 
 namespace Barnabas.Compare.Reports;
 
-/// <summary>Renders the generated blocks of the README and the manual. Stateless.</summary>
+/// <summary>Renders the generated blocks of the README, the manual and the full results. Stateless.</summary>
 internal static class Tables
 {
     private const string Manual = "docs/reference/benchmarks.md";
 
-    // No headline comes from a pre-encoded load, whose ratios an ordinary client does not reach.
+    // No headline comes from a pre-encoded load, whose ratios an ordinary client does not reach. The ratio of the rates depends on the
+    // batch size, so small and large batches both have a row.
     private static readonly (string Label, string Workload, Metric Metric)[] Headlines =
     [
-        ("CPU time per GB: 5,000 keyed records/s of 1 kB, 100 partitions, 4 producers, 4 consumers", "openmessaging", Metric.Cpu),
+        ("CPU time per GB at 5,000 keyed records/s of 1 kB on 100 partitions", "openmessaging", Metric.Cpu),
         ("p99 end-to-end latency under that load", "openmessaging", Metric.P99),
         ("Resident memory of the three nodes under that load", "openmessaging", Metric.Memory),
         ("Records per second from one producer with default settings", "cluster-defaults", Metric.Rate),
-        ("CPU time per GB: producing in large batches", "cluster-bulk", Metric.Cpu),
-        ("CPU time per GB: producing and replicating over TLS", "cluster-tls-produce", Metric.Cpu),
-        ("Time until 1,000 partitions accept writes after a broker is killed", "failover", Metric.AfterKill),
-        ("Time until 10,000 partitions accept writes after a broker is killed", "failover-10000", Metric.AfterKill),
-        ("Time until 60 partitions accept writes after a broker hangs (the client's request timeout)", "hang", Metric.AfterHang),
+        ("Records per second from one producer with batches of 256 KiB", "cluster-bulk", Metric.Rate),
+        ("Time from the start of a single node to its first response", "start", Metric.Start),
     ];
 
-    /// <summary>Returns the text of a block, or null if the results lack one of its workloads.</summary>
-    public static string? Render(string block, Results results) =>
-        block switch
+    /// <summary>Returns the text of a block. bench/README.md describes the kinds of blocks.</summary>
+    /// <exception cref="InvalidOperationException">The block names an unknown workload or metric.</exception>
+    public static string Render(string block, Results results) =>
+        block.Split(' ') switch
         {
-            "headlines" => RenderHeadlines(results),
-            "conditions" => RenderConditions(results),
-            "losses" => RenderLosses(results),
-            _ => Catalog.Select(block) is { Length: > 0 } workloads
-                ? RenderSection(results, workloads)
-                : throw new InvalidOperationException($"a page contains the unknown block '{block}'"),
+            ["headlines"] => RenderHeadlines(results),
+            ["conditions"] => RenderConditions(results),
+            ["losses"] => RenderLosses(results),
+            ["unmeasured"] => RenderUnmeasured(results),
+            ["summary", .. var selectors] => RenderSummary(results, selectors),
+            _ => RenderSection(results, SelectWorkloads(block)),
         };
 
-    private static string? RenderSection(Results results, Workload[] workloads) =>
-        results.FindMissing(workloads) is [] ? RenderFigures(Figure.Select(results, workloads)) : null;
+    private static Workload[] SelectWorkloads(string name) =>
+        Catalog.Select(name) is { Length: > 0 } workloads
+            ? workloads
+            : throw new InvalidOperationException($"a block of a page names the unknown workload or section '{name}'");
+
+    private static Metric GetMetric(string key) =>
+        Array.Find(Metric.All, metric => metric.Key == key)
+        ?? throw new InvalidOperationException($"a block of a page names the unknown metric '{key}'");
+
+    private static string RenderSection(Results results, Workload[] workloads) =>
+        JoinParagraphs(
+            RenderFigures(Figure.Select(results, workloads)),
+            results.FindMissing(workloads) is { Length: > 0 } missing ? $"No result is published for {ListNames(missing)}." : null
+        );
+
+    private static string RenderSummary(Results results, string[] selectors)
+    {
+        var selected = (
+            from selector in selectors
+            let parts = selector.Split(':', ',')
+            from workload in SelectWorkloads(parts[0])
+            from metric in parts.Length > 1 ? parts[1..].Select(GetMetric) : Metric.All
+            select (workload, metric)
+        ).ToHashSet();
+        Figure[] figures = [.. Figure.Select(results, Catalog.All).Where(figure => selected.Contains((figure.Workload, figure.Metric)))];
+        return figures.Length > 0 ? RenderWithConditions(results, figures) : "No result is published.";
+    }
+
+    private static string RenderUnmeasured(Results results) =>
+        Catalog.Sections.Where(section => results.FindMissing(section.Workloads).Length > 0).ToList() is { Count: > 0 } sections
+            ? $"These sections of `bench/compare` lack published results: {ListNames(sections.Select(section => section.Name))}."
+            : "Every workload of `bench/compare` has a published result.";
 
     private static string RenderHeadlines(Results results)
     {
-        var paragraphs = new List<string>();
         var rows = (
             from headline in Headlines
             from figure in Figure.Select(results, Catalog.Select(headline.Workload), headline.Metric)
-            let isCutShort = results.Workloads[headline.Workload].WarmUp is { IsCutShort: true }
-            select (Label: isCutShort ? $"{headline.Label} (Kafka's warm-up was cut short)" : headline.Label, Figure: figure)
+            let run = results.Workloads[headline.Workload]
+            let heap = headline.Metric == Metric.Memory ? $" (Kafka's heaps have {run.HeapMiB:N0} MiB each)" : ""
+            let warmUp = run.WarmUp is { IsCutShort: true } ? " (Kafka's warm-up was cut short)" : ""
+            let kafka = figure.Kafka is { } rounds ? figure.Metric.FormatWithRange(rounds) : "Not measured"
+            select (Run: run, Text: $"| {headline.Label}{heap}{warmUp} | {figure.Metric.FormatWithRange(figure.Barnabas)} | {kafka} |")
         ).ToList();
-        if (rows.Count > 0)
-        {
-            var runs = rows.ConvertAll(row => results.Workloads[row.Figure.Workload.Name]);
-            paragraphs.Add(
-                "Three nodes with replication factor 3, `min.insync.replicas=2` and `acks=all` serve Kafka's Java clients.\n"
-                    + $"{Describe(runs)}\nThree JVMs on two cores overstate Kafka's latency, and its memory follows its heap setting."
-            );
-            paragraphs.Add(RenderMedians("Three nodes", rows));
-        }
-
-        if (Figure.Select(results, Catalog.Select("start")) is { Length: > 0 } start)
-        {
-            paragraphs.Add($"One node starts with an empty directory, and stays idle.\n{Describe([results.Workloads["start"]])}");
-            paragraphs.Add(RenderMedians("One node", start.Select(figure => (figure.Metric.Title, figure))));
-        }
-
-        if (FindLosses(results) is [var worst, ..])
-        {
-            paragraphs.Add(
-                $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss in that list is in "
-                    + $"`{worst.Workload.Name}`:\n\"{worst.Metric.Title}\" is {worst.Metric.Format(worst.Barnabas)}, against "
-                    + $"{worst.Metric.Format(worst.Kafka!)} for {worst.Workload.Setup.Peer}."
-            );
-        }
-
-        return string.Join("\n\n", paragraphs);
-    }
-
-    private static string Describe(List<WorkloadResult> runs)
-    {
-        string List(Func<WorkloadResult, string?> select) => string.Join(" or ", runs.Select(select).OfType<string>().Distinct());
-        var kafka = List(run => run.Kafka is null ? null : $"Kafka {run.Kafka} has a heap of {run.HeapMiB:N0} MiB per node");
-        return $"All processes share one machine ({List(run => run.Machine)}).{(kafka.Length == 0 ? "" : $" {kafka}.")}";
-    }
-
-    private static string RenderMedians(string title, IEnumerable<(string Label, Figure Figure)> rows) =>
-        string.Join(
-            '\n',
-            [
-                $"| {title} | Barnabas | Kafka |",
-                "|---|--:|--:|",
-                .. from row in rows
-                let kafka = row.Figure.Kafka is { } rounds ? row.Figure.Metric.Format(rounds) : "Not measured"
-                select $"| {row.Label} | {row.Figure.Metric.Format(row.Figure.Barnabas)} | {kafka} |",
-            ]
+        return JoinParagraphs(
+            rows.Count == 0
+                ? null
+                : string.Join('\n', ["| Median (range) | Barnabas | Kafka |", "|---|--:|--:|", .. rows.Select(row => row.Text)]),
+            rows.Count == 0 ? null : DescribePrograms(rows.ConvertAll(row => row.Run)),
+            FindLosses(results) is [var worst, ..]
+                ? $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss is in \"{worst.Metric.Title}\"\n"
+                    + $"of the workload `{worst.Workload.Name}`: {worst.Workload.Label}."
+                : null
         );
+    }
+
+    private static string DescribePrograms(List<WorkloadResult> runs)
+    {
+        var builds =
+            from run in runs
+            group run.Barnabas?.Commit by run.Barnabas?.Version into same
+            let commits = string.Join(", ", same.OfType<string>().Distinct())
+            select $"{same.Key ?? "of an unrecorded version"}{(commits.Length == 0 ? "" : $" (checkout {commits})")}";
+        var kafka = ListAlternatives(runs.Select(run => run.Kafka));
+        return $"Barnabas {ListAlternatives(builds)}{(kafka.Length == 0 ? "" : $" and Kafka {kafka}")} shared one machine with the clients"
+            + $"\n({ListAlternatives(runs.Select(run => run.Machine))}).";
+    }
+
+    private static string RenderWithConditions(Results results, Figure[] figures)
+    {
+        var workloads = figures.Select(figure => figure.Workload).Distinct().ToList();
+        var runs = workloads.ConvertAll(workload => results.Workloads[workload.Name]);
+        var rounds = ListAlternatives(workloads.Zip(runs, DescribeRounds));
+        var heaps = ListAlternatives(runs.Select(run => run.HeapMiB).Order().Select(heap => heap is null ? null : $"{heap:N0}"));
+        var cutShort = ListNames(workloads.Select(each => each.Name).Where(name => results.Workloads[name].WarmUp is { IsCutShort: true }));
+        return JoinParagraphs(
+            RenderFigures(figures),
+            $"{DescribePrograms(runs)} Rounds: {rounds}."
+                + (heaps.Length == 0 ? "" : $" JVM heap: {heaps} MiB.")
+                + (cutShort.Length == 0 ? "" : $"\n{workloads[0].Setup.Peer}'s warm-up was cut short in {cutShort}.")
+        );
+    }
+
+    private static string DescribeRounds(Workload workload, WorkloadResult run) =>
+        $"{run.CountRounds()} of {(run.Seconds is { } seconds ? workload.DescribeRound(seconds) : "one pass")}";
+
+    private static string ListAlternatives(IEnumerable<string?> values) => string.Join(" or ", values.OfType<string>().Distinct());
+
+    private static string ListNames(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"`{name}`"));
+
+    private static string JoinParagraphs(params string?[] paragraphs) => string.Join("\n\n", paragraphs.OfType<string>());
 
     private static Figure[] FindLosses(Results results) =>
         [.. Figure.Select(results, Catalog.All).Where(figure => figure.Ratio < 1).OrderBy(figure => figure.Ratio)];
 
     private static string RenderLosses(Results results) =>
         FindLosses(results) is { Length: > 0 } losses
-            ? string.Join("\n\n", losses.GroupBy(figure => figure.Workload.Setup.Peer).Select(same => RenderFigures([.. same])))
+            ? JoinParagraphs([
+                .. losses.GroupBy(figure => figure.Workload.Setup.Peer).Select(same => RenderWithConditions(results, [.. same])),
+            ])
             : "No median in the stored results is worse than that of the other program.";
 
     private static string RenderConditions(Results results)
     {
         static string GetCells(Workload workload, WorkloadResult run)
         {
-            var rounds = $"{run.CountRounds()} of {(run.Seconds is { } seconds ? workload.DescribeRound(seconds) : "one pass")}";
+            var rounds = DescribeRounds(workload, run);
             return $"{run.Machine} | {run.Barnabas?.ToString() ?? "Not recorded"} | {rounds} | {run.Scale} | {run.Kafka} | "
                 + $"{run.HeapMiB:N0} | {workload.DescribeWarmUp(run)} | {run.GcPausePercent}";
         }

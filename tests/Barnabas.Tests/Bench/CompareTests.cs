@@ -12,6 +12,7 @@ namespace Barnabas.Tests.Bench;
 public sealed class CompareTests : IDisposable
 {
     private const string Manual = "docs/reference/benchmarks.md";
+    private const string FullResults = "bench/RESULTS.md";
     private const string Conditions = """
         "machine": "Test", "kafka": "4.0", "scale": 1, "seconds": 20, "heapMiB": 2048, "warmUpLimitSeconds": 180,
         "barnabas": {"version": "1.2.3", "commit": "abcd1234", "isNative": true}
@@ -32,6 +33,24 @@ public sealed class CompareTests : IDisposable
 
     [PeerFact(Need.Unix)]
     public void Tables_and_charts_match_the_stored_results() => Run("--check").Succeeded();
+
+    [Fact]
+    public void Benchmark_page_has_at_most_3000_words() =>
+        Assert.InRange(
+            File.ReadAllText(Checkout.At(Manual)).Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Length,
+            1,
+            3000
+        );
+
+    [Fact]
+    public void Full_results_have_a_row_for_every_stored_workload()
+    {
+        using var json = JsonDocument.Parse(File.ReadAllText(Checkout.At("bench/results.json")));
+        var page = File.ReadAllText(Checkout.At(FullResults));
+        Assert.All(json.RootElement.GetProperty("workloads").EnumerateObject(), workload =>
+            Assert.Contains($"| `{workload.Name}`: ", page)
+        );
+    }
 
     [Theory]
     [InlineData(null, null, true), InlineData(null, 5.0, true), InlineData(null, 6.0, false)]
@@ -70,16 +89,17 @@ public sealed class CompareTests : IDisposable
 
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
         Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
-        Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
+        Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, FullResults)));
         Assert.Matches(
-            @"(?s)2,048 MiB.*overstate.*cut short\) \| 800 ms \| 2 ms \|.*first response.*loses.*`openmessaging`",
+            @"(?s)cut short\) \| 800 ms \| 2 ms \|.*first response.*Barnabas 1.2.3 \(checkout abcd1234\).*loses.*`openmessaging`",
             File.ReadAllText(readme)
         );
         Assert.Matches(
-            @"(?s)compare: losses -->[^<]*`openmessaging`.*\| 3 of 20 s \|[^\n]*180 s, cut short",
-            File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md"))
+            @"compare: losses -->[^<]*`openmessaging`[^<]*3 of 20 s[^<]*2,048 MiB[^<]*cut short in `openmessaging`",
+            File.ReadAllText(Path.Combine(checkout, Manual))
         );
-        var chart = XDocument.Load(Path.Combine(checkout, "docs/reference/charts/cpu.svg"));
+        Assert.Matches(@"\| 3 of 20 s \|.*180 s, cut short", File.ReadAllText(Path.Combine(checkout, FullResults)));
+        var chart = XDocument.Load(Path.Combine(checkout, "bench/charts/cpu.svg"));
         Assert.Contains(chart.Descendants(), text => text.Value == "27 s");
         Assert.Contains("\"small\"", stored);
         Assert.DoesNotContain("baseline", stored);
@@ -94,16 +114,38 @@ public sealed class CompareTests : IDisposable
     }
 
     [PeerFact(Need.Unix)]
-    public void Section_keeps_its_text_until_all_its_workloads_are_published()
+    public void Pages_name_what_has_no_published_result()
     {
         var checkout = CopyCheckout();
         var manual = Path.Combine(checkout, Manual);
-        File.WriteAllText(manual, "<!-- bench/compare: shares -->\nEarlier figures\n<!-- end -->");
-        Assert.Matches("section shares keeps its text .*: share-16", Publish(checkout, Conditions, "share-1").Succeeded().Text);
-        Assert.Contains("Earlier figures", File.ReadAllText(manual));
+        File.WriteAllText(
+            manual,
+            "<!-- bench/compare: shares -->\nEarlier\n<!-- end -->\n<!-- bench/compare: unmeasured -->\n<!-- end -->"
+        );
+        Publish(checkout, Conditions, "share-1").Succeeded();
+        Assert.Matches(
+            @"(?s)\| `share-1`.*No result is published for `share-16`.*lack published results.*`shares`",
+            File.ReadAllText(manual)
+        );
+        Assert.DoesNotContain("Earlier", File.ReadAllText(manual));
 
-        Assert.DoesNotContain("keeps its text", Publish(checkout, Conditions, "share-16").Succeeded().Text);
-        Assert.Matches("(?s)`share-1`.*`share-16`", File.ReadAllText(manual));
+        Publish(checkout, Conditions, "share-16").Succeeded();
+        Assert.Matches(@"(?s)\| `share-1`.*\| `share-16`", File.ReadAllText(manual));
+        Assert.DoesNotMatch("No result|`shares`", File.ReadAllText(manual));
+    }
+
+    [PeerFact(Need.Unix)]
+    public void Summary_shows_only_the_selected_figures_and_rejects_an_unknown_metric()
+    {
+        var checkout = CopyCheckout();
+        var manual = Path.Combine(checkout, Manual);
+        File.WriteAllText(manual, "<!-- bench/compare: summary share-1:p50_ms,p99_ms share-16:p50_ms quiet -->\n<!-- end -->");
+        Publish(checkout, Conditions, "share-1", "share-16", "quiet", "small").Succeeded();
+        Assert.Matches(@"(?s)`quiet`.*`share-1`.*Barnabas 1.2.3 \(checkout abcd1234\) and Kafka 4.0", File.ReadAllText(manual));
+        Assert.DoesNotMatch("`share-16`|`small`", File.ReadAllText(manual));
+
+        File.WriteAllText(manual, "<!-- bench/compare: summary shares:p98_ms -->\n<!-- end -->");
+        Assert.Contains("unknown metric 'p98_ms'", Publish(checkout, Conditions, "share-1").Errors);
     }
 
     [PeerFact(Need.Unix)]
@@ -111,10 +153,10 @@ public sealed class CompareTests : IDisposable
     {
         var checkout = CopyCheckout();
         Publish(checkout, Conditions, "start", "mirror-copy", "mariadb", "quota-produce").Succeeded();
-        var manual = File.ReadAllText(Path.Combine(checkout, Manual));
-        Assert.Matches(@"`start` \| Test \| 1.2.3, checkout abcd1234 .* None \(new JVM\)", manual);
-        Assert.Matches("`mariadb`, `mirror-copy` .* 3 of one pass, then 20 s for latency", manual);
-        Assert.Matches("`quota-produce` .* 3 of 66 s", manual);
+        var page = File.ReadAllText(Path.Combine(checkout, FullResults));
+        Assert.Matches(@"`start` \| Test \| 1.2.3, checkout abcd1234 .* None \(new JVM\)", page);
+        Assert.Matches("`mariadb`, `mirror-copy` .* 3 of one pass, then 20 s for latency", page);
+        Assert.Matches("`quota-produce` .* 3 of 66 s", page);
     }
 
     [PeerFact(Need.Unix)]
@@ -291,7 +333,7 @@ public sealed class CompareTests : IDisposable
         var checkout = _folder.At("checkout");
         Directory.CreateDirectory(Path.Combine(checkout, "bench"));
         Directory.CreateDirectory(Path.Combine(checkout, "docs/reference"));
-        Array.ForEach(["README.md", Manual], file => File.Copy(Checkout.At(file), Path.Combine(checkout, file)));
+        Array.ForEach(["README.md", Manual, FullResults], file => File.Copy(Checkout.At(file), Path.Combine(checkout, file)));
         return checkout;
     }
 
