@@ -46,7 +46,10 @@ if [[ ${2:-} == --profile-guided && $platform == linux-x64 ]]; then
 fi
 publish -o "$folder"
 
-cp LICENSE NOTICE packaging/server.properties "$folder"
+cp CHANGELOG.md LICENSE NOTICE packaging/server.properties "$folder"
+# Error messages cite the pages of the manual by their paths.
+cp -r docs "$folder"
+rm "$folder/docs/build"
 packaging/notices.sh "$runtime" "microsoft.aspnetcore.app.runtime.$platform" >"$folder/THIRD-PARTY-NOTICES.txt"
 if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
   cp packaging/barnabas.service packaging/Dockerfile packaging/compose.yaml "$folder"

@@ -34,6 +34,8 @@ packaging/debian/manual.sh "$program" "$version" | gzip -n -9 | add usr/share/ma
 documents=usr/share/doc/barnabas
 add $documents/copyright <packaging/debian/copyright
 install -m 644 "$archive"/{NOTICE,THIRD-PARTY-NOTICES.txt} "$root/$documents"
+cp -r "$archive/docs" "$root/$documents"
+find "$root/$documents/docs" -name '*.md' -exec sed -i 's|](../../CHANGELOG.md[^)]*)|](../../NEWS.gz)|g' {} +
 gzip -n -9 <CHANGELOG.md | add $documents/NEWS.gz
 gzip -n -9 <<TEXT | add $documents/changelog.gz
 barnabas ($debian_version) stable; urgency=medium

@@ -43,4 +43,7 @@ The configuration of \fBbarnabas.service\fR.
 .TP
 .I /var/lib/barnabas/data
 The data of the service. Removing or purging the package keeps it.
+.TP
+.I /usr/share/doc/barnabas/docs
+The manual, in Markdown. Its index is \fBREADME.md\fR.
 TEXT

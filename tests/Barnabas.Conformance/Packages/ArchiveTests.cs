@@ -53,6 +53,14 @@ public sealed class ArchiveTests : IDisposable
         );
     }
 
+    [BrokerFact(Need.Linux, Need.NativeProgram)]
+    public void Archive_contains_the_manual_and_the_changelog()
+    {
+        var unpacked = Archives.Unpack("linux-x64", _folder.Path);
+        Archives.AssertContainsManual(unpacked);
+        Assert.True(File.Exists(Path.Join(unpacked, "CHANGELOG.md")));
+    }
+
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]
     public void Arm64_archive_runs_in_an_emulator() =>
         AssertRoundTrip(Archives.Unpack("linux-arm64", _folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");

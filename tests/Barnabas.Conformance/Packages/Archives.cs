@@ -35,4 +35,16 @@ internal static class Archives
         Command.Run("tar", ["-xzf", archive, "-C", folder]).Succeeded();
         return Directory.GetDirectories(folder, $"barnabas-*-{platform}").Single();
     }
+
+    /// <summary>Asserts that the folder <c>docs</c> in a folder has exactly the pages and images of the manual.</summary>
+    public static void AssertContainsManual(string folder)
+    {
+        Assert.Equal(List(Checkout.Root).Except(["docs/build"]), List(folder));
+
+        static IEnumerable<string> List(string parent) =>
+            Directory
+                .EnumerateFiles(Path.Join(parent, "docs"), "*", SearchOption.AllDirectories)
+                .Select(path => Path.GetRelativePath(parent, path))
+                .Order(StringComparer.Ordinal);
+    }
 }

@@ -118,6 +118,17 @@ public sealed class DebianPackageTests
     }
 
     [ProgramFact(Need.LongRun, Need.PackageTools)]
+    public void Package_contains_the_manual_whose_links_lead_to_its_changelog()
+    {
+        using var folder = new TempFolder();
+        Command.Run("dpkg-deb", ["--extract", Package, folder.Path]).Succeeded();
+        var documents = folder.At("usr/share/doc/barnabas");
+        Archives.AssertContainsManual(documents);
+        Assert.Contains("](../../NEWS.gz)", File.ReadAllText(Path.Join(documents, "docs/operate/upgrades.md")));
+        Assert.True(File.Exists(Path.Join(documents, "NEWS.gz")));
+    }
+
+    [ProgramFact(Need.LongRun, Need.PackageTools)]
     public void Lintian_reports_no_errors_or_warnings() => Command.Run("lintian", ["--fail-on=error,warning", Package]).Succeeded();
 
     private static void Install(Container machine)
