@@ -47,7 +47,9 @@ internal sealed class StreamsHeartbeat(
             group.EndpointEpoch++;
         }
 
-        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks);
+        // The response that had the tasks may have been lost. Unless they are repeated, the group is stable while no member runs them.
+        var reportsOtherTasks = admission.Owned is { } owned && !owned.SequenceEqual(draft.Sender.Tasks);
+        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks || reportsOtherTasks);
     }
 
     /// <summary>Drops the soft state of a join that failed, or passes it to the group object that the replay of a join created.</summary>

@@ -44,12 +44,22 @@ public sealed class StreamsGroupTests
         Assert.Equal("3 []", Join("b"));
         Assert.Equal("2 [0_0 1_0]", Heartbeat("a", 2));
         _fixture = Create(log: _fixture);
-        Assert.Equal("2", Heartbeat("a", 2, AllTasks));
+        Assert.Equal("2 [0_0 1_0]", Heartbeat("a", 2, AllTasks));
         Assert.Equal("3", Heartbeat("b", 3));
         Assert.Equal("3", Heartbeat("a", 2, "0_0 1_0"));
         Assert.Equal("3 [0_1 1_1]", Heartbeat("b", 3));
         Assert.Equal("FencedMemberEpoch", Heartbeat("a", 2, AllTasks));
         Assert.Equal("3 [0_0 1_0]", Join("a"));
+    }
+
+    [Fact]
+    public void Assignment_is_repeated_until_the_member_reports_it()
+    {
+        Assert.Equal($"2 [{AllTasks}]", Join("a"));
+        Assert.Equal($"2 [{AllTasks}]", Heartbeat("a", 2, ""));
+        Assert.Equal($"2 [{AllTasks}]", Heartbeat("a", 2, "0_0 1_0"));
+        Assert.Equal("2", Heartbeat("a", 2, "1_1 0_1 1_0 0_0"));
+        Assert.Equal("2", Heartbeat("a", 2));
     }
 
     [Fact]
