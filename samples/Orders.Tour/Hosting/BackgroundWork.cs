@@ -1,0 +1,20 @@
+namespace Orders.Tour.Hosting;
+
+internal static class BackgroundWork
+{
+    /// <summary>Runs endless work, such as a consumer, until <paramref name="during"/> ends. If either fails, the other is canceled.</summary>
+    public static async Task RunDuringAsync(
+        Func<CancellationToken, Task> work,
+        Func<CancellationToken, Task> during,
+        CancellationToken cancel
+    )
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        Task[] tasks = [work(stop.Token), during(stop.Token)];
+        var first = await Task.WhenAny(tasks);
+        await stop.CancelAsync();
+        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancel.ThrowIfCancellationRequested();
+        await first;
+    }
+}
