@@ -1,24 +1,38 @@
-using Barnabas.Broker;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Connections;
+using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Administering;
 
-/// <summary>Tests admin operations whose token is already cancelled.</summary>
+/// <summary>
+/// Tests admin operations whose token is already cancelled. A lookup that starts anyway can finish before its caller waits, and would then
+/// succeed in spite of the token.
+/// </summary>
 public sealed class AdminCancellationTests
 {
-    [Fact]
-    public async Task Lookups_are_cancelled_even_if_their_result_would_arrive_before_the_wait()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Lookup_with_a_cancelled_token_is_cancelled_before_it_starts(bool isForOffsets)
     {
-        await using var broker = await EmbeddedBroker.StartAsync();
-        await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });
-        await admin.Topics.ListAsync();
-        var deadline = admin.Calls.Begin(new CancellationToken(canceled: true));
-        Dictionary<TopicPartition, long> times = [];
+        await using var client = new ClientCore(BrokersFixture.CreateSettings(Ports.Take()));
+        var calls = new AdminCalls(client, timeoutMs: 600_000);
+        Dictionary<TopicPartition, long> times = new() { [new("t", 0)] = OffsetLookup.Latest };
 
-        // The client's loop only sometimes finishes before the caller waits.
-        for (var i = 0; i < 2_000; i++)
-        {
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => admin.Calls.FindOffsetsAsync(times, deadline));
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => admin.Calls.GetMetadataAsync([], deadline));
-        }
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => LookUp(new CancellationToken(canceled: true)));
+        Assert.Equal(0, await CountMetadataRequests());
+
+        // A token that is cancelled only during the wait shows that the count reveals a started lookup.
+        using var later = new CancellationTokenSource();
+        var started = LookUp(later.Token);
+        Assert.NotEqual(0, await CountMetadataRequests());
+        await later.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => started);
+
+        Task LookUp(CancellationToken token) =>
+            isForOffsets ? calls.FindOffsetsAsync(times, calls.Begin(token)) : calls.GetMetadataAsync(["t"], calls.Begin(token));
+
+        // The client's loop runs its tasks in order, so it starts a lookup before it runs this task.
+        Task<int> CountMetadataRequests() => client.CallAsync(() => client.Metadata.Requests);
     }
 }

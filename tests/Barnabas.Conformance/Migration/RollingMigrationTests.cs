@@ -43,7 +43,12 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
     public void Dispose() => Array.ForEach(_nodes, node => node.Dispose());
 
     [BrokerFact(Need.Kafka44, Need.KafkaStreams, Need.LongRun), Trait("Category", "Slow")]
-    public async Task Kafka_cluster_is_replaced_node_by_node_and_back_without_a_lost_record_or_a_failed_client()
+    public Task Kafka_cluster_is_replaced_node_by_node_and_back_without_a_lost_record_or_a_failed_client() => MigrateAndRollBackAsync(3);
+
+    [BrokerFact(Need.Kafka44, Need.KafkaStreams), Trait("Category", "Slow")]
+    public Task First_Kafka_node_is_replaced_and_restored_without_a_lost_record_or_a_failed_client() => MigrateAndRollBackAsync(1);
+
+    private async Task MigrateAndRollBackAsync(int replacedNodes)
     {
         using var program = WorkloadProcess.Compile();
         _nodes = BrokerProcess.StartKafkaQuorum(3, Settings);
@@ -75,7 +80,7 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
 
         foreach (var kind in (BrokerKind[])[BrokerKind.Barnabas, BrokerKind.Kafka44])
         {
-            foreach (var (index, node) in _nodes.Index())
+            foreach (var (index, node) in _nodes.Take(replacedNodes).Index())
             {
                 Replace(node, index + 1, kind);
                 await UseSharesWithEveryPlacementAsync(admin, clients, tryNewGroups: index == 0);
@@ -96,7 +101,7 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
             Assert.Equal(WorkloadProcess.Partitions, (await admin.Groups.GetLagAsync(group)).Count(partition => partition.Lag == 0));
         }
 
-        // Both programs have led and followed each partition. With acks=all and a full ISR, every replica has every record.
+        // Both programs have led or followed each partition. With acks=all and a full ISR, every replica has every record.
         Assert.All(Enumerable.Range(0, WorkloadProcess.Partitions), partition =>
             Polling.Until(
                 () =>

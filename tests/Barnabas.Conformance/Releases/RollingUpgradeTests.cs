@@ -31,9 +31,17 @@ public sealed class RollingUpgradeTests
         Assert.True(result.ExitCode == 0, result.Text);
     }
 
-    /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another executable.</summary>
     [ProgramFact(Need.LongRun)]
-    public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
+    public Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load() => RollAsync(restarts: 9);
+
+    [ProgramFact]
+    public Task Cluster_of_the_last_release_is_upgraded_and_one_node_is_downgraded_under_load() => RollAsync(restarts: 4);
+
+    /// <summary>
+    /// Restarts the three nodes in turn. The first round upgrades them, the second downgrades them, and the third upgrades them again.
+    /// BARNABAS_OTHER_PROGRAM replaces the last release with another executable.
+    /// </summary>
+    private static async Task RollAsync(int restarts)
     {
         var released = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? ReleasedProgram.Path;
         using var store = new TempFolder();
@@ -54,49 +62,47 @@ public sealed class RollingUpgradeTests
             );
             using var writer = new NumberWriter(bootstrap, "kept");
             var read = new List<int>();
-            foreach (var program in (string[])[Checkout.Program, released, Checkout.Program])
+            for (var step = 0; step < restarts; step++)
             {
-                foreach (var node in nodes)
+                var (node, program) = (nodes[step % nodes.Length], step / nodes.Length % 2 == 0 ? Checkout.Program : released);
+                var restart = Task.Run(() =>
                 {
-                    var restart = Task.Run(() =>
-                    {
-                        var code = node.Terminate();
-                        node.Program = program;
-                        node.Start();
-                        return code;
-                    });
-                    writer.Write(RecordsPerRestart);
-                    Assert.Equal(0, await restart);
-                    Polling.Until(() => nodes.All(HasFullIsrs));
+                    var code = node.Terminate();
+                    node.Program = program;
+                    node.Start();
+                    return code;
+                });
+                writer.Write(RecordsPerRestart);
+                Assert.Equal(0, await restart);
+                Polling.Until(() => nodes.All(HasFullIsrs));
 
-                    // Every mix of versions owns the store, so the group reads remote records.
-                    Polling.Until(() =>
-                        Command.Run(Checkout.Program, ["tier", "status", "-o", "jsonl", "--brokers", bootstrap]) is { ExitCode: 0 } status
-                        && status.Text.Split("\"localSize\":0,").Length == 7
-                    );
+                // Every mix of versions owns the store, so the group reads remote records.
+                Polling.Until(() =>
+                    Command.Run(Checkout.Program, ["tier", "status", "-o", "jsonl", "--brokers", bootstrap]) is { ExitCode: 0 } status
+                    && status.Text.Split("\"localSize\":0,").Length == 7
+                );
 
-                    // The group continues at the offsets that it committed under the previous mix of versions.
-                    string[] consume =
-                    [
-                        "consume",
-                        "kept",
-                        "--brokers",
-                        bootstrap,
-                        "--group",
-                        "readers",
-                        "--from",
-                        "start",
-                        "-n",
-                        $"{RecordsPerRestart}",
-                    ];
-                    read.AddRange(
-                        Command
-                            .Run(Checkout.Program, consume)
-                            .Succeeded()
-                            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                            .Select(int.Parse)
-                    );
-                }
+                // The group continues at the offsets that it committed under the previous mix of versions.
+                string[] consume =
+                [
+                    "consume",
+                    "kept",
+                    "--brokers",
+                    bootstrap,
+                    "--group",
+                    "readers",
+                    "--from",
+                    "start",
+                    "-n",
+                    $"{RecordsPerRestart}",
+                ];
+                read.AddRange(
+                    Command
+                        .Run(Checkout.Program, consume)
+                        .Succeeded()
+                        .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                        .Select(int.Parse)
+                );
             }
 
             Assert.Equal(Enumerable.Range(0, writer.Count), read.Order());

@@ -1,5 +1,8 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
+using Barnabas.Base.Failures;
 using Barnabas.Conformance.Support;
+using Barnabas.Messages;
 using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories.Mixed.Nodes;
@@ -8,7 +11,7 @@ namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 /// One node through all its restarts. It samples the process every second, and fails the run if the process exits without an injected
 /// cause. One thread stops and starts it; any thread may read its figures.
 /// </summary>
-internal sealed class MixedNode : IDisposable
+internal sealed partial class MixedNode : IDisposable
 {
     /// <summary>The descriptors that an idle node may have beyond its first sample: its limit of segments, and its peers.</summary>
     private const int IdleDescriptorAllowance = 60;
@@ -86,10 +89,11 @@ internal sealed class MixedNode : IDisposable
         request.Headers.ConnectionClose = true;
         using var response = Http.Send(request).EnsureSuccessStatusCode();
         using var page = new StreamReader(response.Content.ReadAsStream());
+        AssertTieringFailedOnlyInOutages();
         var metrics = page.ReadToEnd()
             .Split('\n')
             .Where(line => line.Length > 0 && line[0] != '#')
-            // Tiered storage reports each long outage of its metadata topic, which the faults cause. The round checks its results.
+            // This counter includes the permitted outages.
             .Where(line => !line.StartsWith("barnabas_contained_failures_total{kind=\"tiering\"", StringComparison.Ordinal))
             .GroupBy(line => line[..line.IndexOfAny(['{', ' '])], line => line[line.LastIndexOf(' ')..])
             .ToDictionary(values => values.Key, values => values.Sum(value => double.Parse(value, CultureInfo.InvariantCulture)));
@@ -141,6 +145,38 @@ internal sealed class MixedNode : IDisposable
 
         _sampler.Dispose();
         Broker.Dispose();
+    }
+
+    [GeneratedRegex(@"failure: tiered storage: (.+?) failed, and the broker retries[^:]*: (?:TieredStorageException: )?(.*)")]
+    private static partial Regex LoggedTieringFailure();
+
+    // The error codes are those of a partition whose leader or followers are down, paused or changing.
+    [GeneratedRegex(
+        @"\Acannot (read|write to) __remote_log_metadata-\d+: (LEADER_NOT_AVAILABLE|NOT_LEADER_OR_FOLLOWER|(FENCED|UNKNOWN)_LEADER_EPOCH"
+            + @"|OFFSET_NOT_AVAILABLE|NOT_ENOUGH_REPLICAS(_AFTER_APPEND)?|REQUEST_TIMED_OUT|NETWORK_EXCEPTION)( at offset \d+)?\z"
+    )]
+    private static partial Regex MetadataTopicOutage();
+
+    /// <summary>
+    /// The faults cause outages of the metadata topic, which tiered storage reports. The log has the first cause of every failure, also of
+    /// a resolved one. The statistics have the latest cause of every unresolved failure, also of one that is not logged as an error.
+    /// </summary>
+    private void AssertTieringFailedOnlyInOutages()
+    {
+        using var client = new WireClient(Broker.Port);
+        var unresolved = client
+            .Call<DescribeStatisticsResponse>(new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Failures }, 0)
+            .Failures.Where(failure => failure.Kind == (sbyte)FailureKind.Tiering)
+            .Select(failure => (failure.Subject, Cause: failure.Message));
+
+        // The last line of the log may be incomplete.
+        var logged = ((string[])[Broker.Process.Output, Broker.Process.Errors])
+            .SelectMany(log => LoggedTieringFailure().Matches(log[..(log.LastIndexOf('\n') + 1)]))
+            .Select(match => (Subject: match.Groups[1].Value, Cause: match.Groups[2].Value));
+        foreach (var (subject, cause) in logged.Concat(unresolved))
+        {
+            Assert.True(MetadataTopicOutage().IsMatch(cause), $"tiered storage of {Name} has failed while {subject}: {cause}");
+        }
     }
 
     private void BeginLifetime()
