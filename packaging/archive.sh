@@ -5,7 +5,6 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 platform=$1
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)
 name=barnabas-$version-$platform
-archive=artifacts/packages/$name.tar.gz
 folder=artifacts/packages/.$platform/$name
 
 fail() { echo "package: $1" >&2; exit 1; }
@@ -30,7 +29,7 @@ esac
 
 echo "package: building $name" >&2
 trap 'rm -rf "${folder%/*}"' EXIT
-rm -rf "${folder%/*}" artifacts/packages/barnabas-*-"$platform".tar.gz
+rm -rf "${folder%/*}" artifacts/packages/barnabas-*-"$platform"{,.symbols}.tar.gz
 mkdir -p "$folder"
 publish() {
   dotnet publish src/Barnabas.App -c Release -r "$platform" "${options[@]}" "$@" -v q --nologo -clp:ErrorsOnly >&2 ||
@@ -46,6 +45,14 @@ if [[ ${2:-} == --profile-guided && $platform == linux-x64 ]]; then
 fi
 publish -o "$folder"
 
+write_archive() { # FILE GZIP_LEVEL
+  local archive=artifacts/packages/$1
+  tar --create --sort=name --mtime='2000-01-01 UTC' --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
+    --directory "${folder%/*}" "$name" | gzip -n "$2" >"$archive.new"
+  mv "$archive.new" "$archive"
+  echo "$archive"
+}
+
 cp CHANGELOG.md LICENSE NOTICE packaging/server.properties "$folder"
 # Error messages cite the pages of the manual by their paths.
 cp -r docs "$folder"
@@ -56,7 +63,11 @@ if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
   cp -r packaging/container "$folder"
 fi
 
-tar --create --sort=name --mtime='2000-01-01 UTC' --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
-  --directory "${folder%/*}" "$name" | gzip -n -9 >"$archive.new"
-mv "$archive.new" "$archive"
-echo "$archive"
+write_archive "$name.tar.gz" -9
+
+# The debug symbols are several times as large as the program, and only a debugger or a profiler reads them.
+if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
+  rm -r "${folder:?}"/*
+  cp "src/Barnabas.App/bin/Release/net10.0/$platform/native/barnabas.dbg" "$folder"
+  write_archive "$name.symbols.tar.gz" -4
+fi
