@@ -1,8 +1,7 @@
-using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
@@ -13,29 +12,15 @@ namespace Barnabas.Client.Tests.Support;
 /// </summary>
 internal sealed class ProtocolProxy : IDisposable
 {
-    private const int StackBytes = 512 * 1024;
-
-    private readonly Dictionary<int, Socket> _listeners = [];
-    private readonly Dictionary<int, int> _ports = [];
-    private readonly HashSet<Socket> _sockets = [];
-    private readonly ConcurrentQueue<string> _violations = new();
-    private int _connections;
-    private bool _isDisposed;
+    private readonly Dictionary<int, Relay> _relays;
 
     /// <summary>Listens on one free port for each broker.</summary>
     public ProtocolProxy(params int[] brokerPorts)
     {
-        foreach (var brokerPort in brokerPorts)
+        _relays = brokerPorts.ToDictionary(port => port, _ => new Relay());
+        foreach (var (brokerPort, relay) in _relays)
         {
-            var listener = _listeners[brokerPort] = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            listener.Listen();
-            _ports[brokerPort] = ((IPEndPoint)listener.LocalEndPoint!).Port;
-        }
-
-        foreach (var (brokerPort, listener) in _listeners)
-        {
-            new Thread(() => Accept(listener, brokerPort), StackBytes) { IsBackground = true }.Start();
+            relay.Start(brokerPort, (client, broker) => Serve(client, broker, brokerPort));
         }
     }
 
@@ -46,15 +31,15 @@ internal sealed class ProtocolProxy : IDisposable
     public Action<ProxyExchange>? Intercept { get; set; }
 
     /// <summary>The proxy's port for the first broker.</summary>
-    public int Port => _ports.Values.First();
+    public int Port => _relays.Values.First().Port;
 
-    public string BootstrapServers => string.Join(',', _ports.Values.Select(port => $"127.0.0.1:{port}"));
+    public string BootstrapServers => string.Join(',', _relays.Values.Select(relay => $"127.0.0.1:{relay.Port}"));
 
     /// <summary>The number of connections accepted so far.</summary>
-    public int Connections => Volatile.Read(ref _connections);
+    public int Connections => _relays.Values.Sum(relay => relay.Connections);
 
     /// <summary>Returns the proxy's port for a broker.</summary>
-    public int GetPort(int brokerPort) => _ports[brokerPort];
+    public int GetPort(int brokerPort) => _relays[brokerPort].Port;
 
     /// <summary>Delivers a request over a new connection, as if the network had delayed it until after its own connection closed.</summary>
     public static void Deliver(ProxyExchange exchange)
@@ -67,104 +52,28 @@ internal sealed class ProtocolProxy : IDisposable
     /// <summary>
     /// Closes all connections. Fails the test if a request exceeded <see cref="Release"/>, or <see cref="Intercept"/> threw.
     /// </summary>
-    public void Dispose()
+    public void Dispose() => Assert.All(_relays.Values, relay => relay.Dispose());
+
+    private void Serve(Stream client, Stream broker, int brokerPort)
     {
-        lock (_sockets)
+        while (Handle(new ProxyExchange(Relay.ReadFrame(client), brokerPort, exchange => Forward(exchange, broker)), client))
         {
-            _isDisposed = true;
-            foreach (var socket in _sockets.Concat(_listeners.Values))
-            {
-                socket.Dispose();
-            }
-        }
-
-        Assert.True(_violations.IsEmpty, string.Join('\n', _violations.Distinct()));
-    }
-
-    private static byte[] ReadFrame(NetworkStream stream)
-    {
-        Span<byte> length = stackalloc byte[sizeof(int)];
-        stream.ReadExactly(length);
-        var frame = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
-        stream.ReadExactly(frame);
-        return frame;
-    }
-
-    private static void WriteFrame(NetworkStream stream, ReadOnlySpan<byte> frame)
-    {
-        var bytes = new byte[sizeof(int) + frame.Length];
-        BinaryPrimitives.WriteInt32BigEndian(bytes, frame.Length);
-        frame.CopyTo(bytes.AsSpan(sizeof(int)));
-        stream.Write(bytes);
-    }
-
-    private static bool IsConnectionEnd(Exception error) => error is SocketException or IOException or ObjectDisposedException;
-
-    private void Accept(Socket listener, int brokerPort)
-    {
-        try
-        {
-            while (true)
-            {
-                var client = listener.Accept();
-                Interlocked.Increment(ref _connections);
-                new Thread(() => Serve(client, brokerPort), StackBytes) { IsBackground = true }.Start();
-            }
-        }
-        catch (Exception error) when (IsConnectionEnd(error))
-        {
-            // The proxy was disposed.
+            // Continue with the next request.
         }
     }
 
-    private void Serve(Socket client, int brokerPort)
+    private static byte[]? Forward(ProxyExchange exchange, Stream upstream)
     {
-        using var broker = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            lock (_sockets)
-            {
-                ObjectDisposedException.ThrowIf(_isDisposed, this);
-                _sockets.UnionWith([client, broker]);
-            }
-
-            client.NoDelay = true;
-            broker.Connect(IPAddress.Loopback, brokerPort);
-            using NetworkStream downstream = new(client),
-                upstream = new(broker);
-            while (Handle(new ProxyExchange(ReadFrame(downstream), brokerPort, exchange => Forward(exchange, upstream)), downstream))
-            {
-                // Continue with the next request.
-            }
-        }
-        catch (Exception error)
-        {
-            if (!IsConnectionEnd(error))
-            {
-                _violations.Enqueue(error.ToString());
-            }
-        }
-
-        lock (_sockets)
-        {
-            _sockets.ExceptWith([client, broker]);
-            client.Dispose();
-        }
-    }
-
-    private static byte[]? Forward(ProxyExchange exchange, NetworkStream upstream)
-    {
-        WriteFrame(upstream, exchange.RequestFrame);
-        return exchange.Api == ApiKey.Produce && exchange.GetRequest<ProduceRequest>().Acks == 0 ? null : ReadFrame(upstream);
+        Relay.WriteFrame(upstream, exchange.RequestFrame);
+        return exchange.Api == ApiKey.Produce && exchange.GetRequest<ProduceRequest>().Acks == 0 ? null : Relay.ReadFrame(upstream);
     }
 
     /// <summary>Handles one exchange. Returns false if the connection must be closed.</summary>
-    private bool Handle(ProxyExchange exchange, NetworkStream downstream)
+    private bool Handle(ProxyExchange exchange, Stream downstream)
     {
         if (Release is not null && exchange.Version > Release.GetHighestVersion(exchange.Api))
         {
-            _violations.Enqueue($"Kafka {Release.Name} does not support {exchange.Api} version {exchange.Version}");
-            return false;
+            Assert.Fail($"Kafka {Release.Name} does not support {exchange.Api} version {exchange.Version}");
         }
 
         Intercept?.Invoke(exchange);
@@ -181,7 +90,7 @@ internal sealed class ProtocolProxy : IDisposable
         if (exchange.ResponseFrame is not null)
         {
             Rewrite(exchange);
-            WriteFrame(downstream, exchange.ResponseFrame);
+            Relay.WriteFrame(downstream, exchange.ResponseFrame);
         }
 
         return true;
@@ -211,6 +120,6 @@ internal sealed class ProtocolProxy : IDisposable
                 break;
         }
 
-        int Map(int port) => _ports.GetValueOrDefault(port, port);
+        int Map(int port) => _relays.GetValueOrDefault(port)?.Port ?? port;
     }
 }
