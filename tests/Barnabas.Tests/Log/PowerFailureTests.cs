@@ -82,10 +82,7 @@ public sealed class PowerFailureTests : IDisposable
         var changes = new List<string>();
         disk.Before = (operation, path) => changes.Add($"{operation} {Path.GetFileName(path)}");
         Assert.Equal(_batchBytes - 1, fixture.Open().Report.BytesTruncated);
-        string[] expected =
-        [
-            .. new[] { ("sync", 0), ("sync", 10), ("truncate", 20), ("sync", 20) }.Select(c => $"{c.Item1} {c.Item2:D20}.log"),
-        ];
+        string[] expected = [.. new[] { ("sync", 0), ("sync", 10), ("cut", 20), ("sync", 20) }.Select(c => $"{c.Item1} {c.Item2:D20}.log")];
         Assert.Equal(expected, changes);
         fixture.Log.Abandon();
     }

@@ -7,12 +7,15 @@ namespace Barnabas.Tests.Broker.Platform;
 /// A disk whose calls a test can fail or block, and whose free space it can override. The hooks run on the calling thread. Thread-safe if
 /// the hooks are.
 /// </summary>
-internal sealed class FaultyDisk(IDisk inner) : IDisk
+internal class FaultyDisk(IDisk inner) : IDisk
 {
     /// <summary>
     /// Called before each operation with its name (write, sync, rename, sync-directory, …) and path. It may throw or block.
     /// </summary>
     public Action<string, string>? Before { get; set; }
+
+    /// <summary>Called with the path before a file is opened. It may throw or block.</summary>
+    public Action<string>? BeforeOpen { get; set; }
 
     /// <summary>Called before each read with the path. It may throw or block.</summary>
     public Action<string>? BeforeRead { get; set; }
@@ -29,11 +32,16 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     /// <summary>Whether the disk offers a sync of the whole file system, which is only recorded as a sync-all call.</summary>
     public bool CanSyncFileSystem { get; init; }
 
+    /// <summary>Whether syncs are intercepted but skipped, for tests that simulate a process crash rather than a power failure.</summary>
+    public bool SkipsSyncs { get; init; }
+
     public ConcurrentQueue<(string Call, string Path)> Calls { get; } = new();
 
     public IDiskFile Open(string path, FileOpen mode)
     {
-        Intercept(mode == FileOpen.Read ? "open" : "create", path);
+        BeforeOpen?.Invoke(path);
+        var creates = mode is FileOpen.CreateOrTruncate || (mode is FileOpen.OpenOrCreate && !inner.FileExists(path));
+        Intercept(mode == FileOpen.Read ? "open" : "create", path, isChange: creates);
         return new FaultyFile(this, inner.Open(path, mode));
     }
 
@@ -43,13 +51,13 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
     public void CreateDirectory(string path)
     {
-        Intercept("mkdir", path);
+        Intercept("mkdir", path, isChange: !inner.DirectoryExists(path));
         inner.CreateDirectory(path);
     }
 
     public IReadOnlyList<DiskEntry> List(string path)
     {
-        Intercept("list", path);
+        Intercept("list", path, isChange: false);
         return inner.List(path);
     }
 
@@ -59,13 +67,19 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
         inner.Rename(from, to);
     }
 
+    public void SetReadOnly(string path)
+    {
+        Intercept("read-only", path);
+        inner.SetReadOnly(path);
+    }
+
     public string RealPath(string path) => inner.RealPath(path);
 
     public string GetIdentity(string path) => inner.GetIdentity(path);
 
     public void Delete(string path)
     {
-        Intercept("delete", path);
+        Intercept("delete", path, isChange: inner.FileExists(path));
         inner.Delete(path);
     }
 
@@ -78,12 +92,15 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     public void SyncDirectory(string path)
     {
         Intercept("sync-directory", path);
-        inner.SyncDirectory(path);
+        if (!SkipsSyncs)
+        {
+            inner.SyncDirectory(path);
+        }
     }
 
     public (long FreeBytes, long TotalBytes) GetSpace(string path)
     {
-        Intercept("space", path);
+        Intercept("space", path, isChange: false);
         var (free, total) = inner.GetSpace(path);
         return (Free?.Invoke(path) ?? free, total);
     }
@@ -94,11 +111,14 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
     public IFileSystem? OpenFileSystem(string directory) => CanSyncFileSystem ? new FaultyFileSystem(this, directory) : null;
 
-    private void Intercept(string call, string path)
+    protected virtual void Intercept(string call, string path, bool isChange = true)
     {
         Calls.Enqueue((call, path));
         Before?.Invoke(call, path);
     }
+
+    /// <summary>Returns how many of its first bytes a write that has just failed leaves in the file.</summary>
+    protected virtual int GetTornLength(int length) => Math.Min(PartialWriteBytes, length);
 
     private sealed class FaultyFileSystem(FaultyDisk disk, string path) : IFileSystem
     {
@@ -144,7 +164,7 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
             }
             catch (IOException)
             {
-                file.Write(pieces[0].Span[..Math.Min(disk.PartialWriteBytes, pieces[0].Length)], position);
+                file.Write(pieces[0].Span[..disk.GetTornLength(pieces[0].Length)], position);
                 throw;
             }
 
@@ -159,14 +179,17 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
         public void Reserve(long length)
         {
-            disk.Intercept("reserve", Path);
+            disk.Intercept("reserve", Path, isChange: false);
             file.Reserve(length);
         }
 
         public void Sync()
         {
             disk.Intercept("sync", Path);
-            file.Sync();
+            if (!disk.SkipsSyncs)
+            {
+                file.Sync();
+            }
         }
 
         public void Dispose() => file.Dispose();

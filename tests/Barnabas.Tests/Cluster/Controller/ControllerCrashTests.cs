@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
+using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
@@ -17,7 +18,12 @@ public sealed class ControllerCrashTests
         {
             var log = new MetadataLogConfig(SegmentBytes: 1000, SnapshotAfterBytes: 700, RetentionBytes: 2500);
             using var fixture = new QuorumFixture(log: log);
-            var disk = new CrashingDisk(new FileDisk(), operations);
+            var disk = new FailingDisk(new FileDisk())
+            {
+                FailAt = operations + 1,
+                TearsWrites = true,
+                SkipsSyncs = true,
+            };
             fixture.Disk = disk;
             var acknowledged = new List<string>();
             var isFormatted = RunUntilCrash(fixture, acknowledged);
@@ -28,7 +34,7 @@ public sealed class ControllerCrashTests
             }
 
             crashes++;
-            fixture.Disk = new CrashingDisk(new FileDisk());
+            fixture.Disk = new FailingDisk(new FileDisk()) { SkipsSyncs = true };
             if (!isFormatted)
             {
                 // Formatting did not complete, so it is repeated.

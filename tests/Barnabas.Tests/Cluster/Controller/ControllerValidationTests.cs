@@ -1,13 +1,14 @@
 using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
+using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>Checks that invalid requests get the error codes of Kafka 4.3.1, and messages with a remedy.</summary>
 public sealed class ControllerValidationTests : IDisposable
 {
-    private readonly QuorumFixture _fixture = new() { Disk = new CrashingDisk(new FileDisk()) };
+    private readonly QuorumFixture _fixture = new() { Disk = new FailingDisk(new FileDisk()) { SkipsSyncs = true } };
 
     public ControllerValidationTests()
     {

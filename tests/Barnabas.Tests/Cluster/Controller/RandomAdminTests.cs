@@ -4,6 +4,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
+using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
@@ -18,7 +19,7 @@ public sealed class RandomAdminTests
     {
         var random = new Randomness(seed);
         var log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 2000, RetentionBytes: 6000);
-        using var fixture = new QuorumFixture(log: log, seed: seed) { Disk = new CrashingDisk(new FileDisk()) };
+        using var fixture = new QuorumFixture(log: log, seed: seed) { Disk = new FailingDisk(new FileDisk()) { SkipsSyncs = true } };
         fixture.Format().Start();
         var epoch = fixture.Register();
         var model = new Model();

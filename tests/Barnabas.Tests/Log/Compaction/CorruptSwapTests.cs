@@ -122,7 +122,7 @@ public sealed class CorruptSwapTests
 
             var isRestore = what == "rename" && path.EndsWith(".log.deleted", StringComparison.Ordinal);
             restored += isRestore ? 1 : 0;
-            unsynced = what == "sync" && path == log.Fixture.Directory ? 0 : unsynced + (isRestore ? 1 : 0);
+            unsynced = what == "sync-directory" && path == log.Fixture.Directory ? 0 : unsynced + (isRestore ? 1 : 0);
         };
         log.Fixture.Open(clean: false, recoveryPoint: 1000);
         Assert.True(restored > 0);

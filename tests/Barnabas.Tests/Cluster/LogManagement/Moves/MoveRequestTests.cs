@@ -164,7 +164,7 @@ public sealed class MoveRequestTests : IDisposable
         _fixture.Stop();
         Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
         var created = new List<string>();
-        _fixture.Disk.Before = (call, path) => created.AddRange(call == "open" ? [path] : []);
+        _fixture.Disk.Before = (call, path) => created.AddRange(call == "create" ? [path] : []);
         _fixture.Start();
         _fixture.Advance(1);
         Assert.DoesNotContain(created, path => path.EndsWith("-future/00000000000000000000.log"));

@@ -265,7 +265,7 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Disk.Before = (call, _) =>
         {
-            if (call == "sync" && Directory.Exists(_fixture.At("b/t-0")))
+            if (call == "sync-directory" && Directory.Exists(_fixture.At("b/t-0")))
             {
                 _fixture.Disk.Before = null;
                 throw failsDisk ? new IOException("the test") : new DiskAccessException("the test");
