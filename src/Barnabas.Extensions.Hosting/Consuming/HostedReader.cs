@@ -38,10 +38,12 @@ internal abstract class HostedReader : IHostedLifecycleService, IAsyncDisposable
     /// <summary>Waits until the consumer has left its group. The token cancels the running handlers.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
+        // With CancelAsync, a handler could still start after this call has returned its task.
+        _stopping.Cancel();
         Task stopped;
         lock (_lock)
         {
-            stopped = _stopped ??= Task.WhenAll(_stopping.CancelAsync(), CloseAsync());
+            stopped = _stopped ??= CloseAsync();
         }
 
         using var timeout = cancellationToken.Register(() => _ = _abort.CancelAsync());
