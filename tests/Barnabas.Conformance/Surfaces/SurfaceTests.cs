@@ -45,15 +45,35 @@ public sealed class SurfaceTests
     {
         var page = Path.Join(Folder, file);
         var surface = string.Concat(Surface.Reachable(roots).Where(isListed).SelectMany(Surface.Lines).Select(line => line + "\n"));
+        var removed = Qualify(File.ReadLines(Checkout.At(page))).Except(Qualify(surface.Split('\n'))).ToArray();
+        Assert.True(
+            removed.Length == 0,
+            $"these APIs of {page} were removed or changed, which breaks programs:\n{string.Join('\n', removed)}"
+        );
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {
             File.WriteAllText(Checkout.At(page), surface);
         }
 
         Assert.True(
-            File.Exists(Checkout.At(page)) && surface == File.ReadAllText(Checkout.At(page)),
-            $"{page} differs; if the change is backward compatible, update the file: "
-                + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface"
+            surface == File.ReadAllText(Checkout.At(page)),
+            $"{page} lacks new APIs; add them with: " + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface"
         );
+    }
+
+    /// <summary>Prefixes each member with its type, and lists each base type separately, because a type may gain an interface.</summary>
+    private static IEnumerable<string> Qualify(IEnumerable<string> lines)
+    {
+        var type = "";
+        foreach (var line in lines)
+        {
+            var isMember = line.StartsWith(' ');
+            var parts = line.Split(" : ");
+            type = isMember ? type : parts[0];
+            foreach (var part in isMember ? [line.Trim()] : parts.Skip(1).SelectMany(bases => bases.Split(", ")).Append("the type itself"))
+            {
+                yield return $"{type}: {part}";
+            }
+        }
     }
 }
