@@ -15,10 +15,25 @@ foreach (var page in navigation.ListedPages)
     pages.Add(page);
 }
 
-JsonArray header = [new JsonObject { ["name"] = "Manual", ["href"] = "manual/", ["topicHref"] = pages.Add(Navigation.Index) }];
+JsonArray header =
+[
+    new JsonObject
+    {
+        ["name"] = "Manual",
+        ["href"] = "manual/",
+        ["topicHref"] = pages.Add(Navigation.Index),
+    },
+];
 if (hasApi)
 {
-    header.Add(new JsonObject { ["name"] = ".NET API", ["href"] = "api/", ["topicHref"] = pages.Add(Pages.ApiIndex) });
+    header.Add(
+        new JsonObject
+        {
+            ["name"] = ".NET API",
+            ["href"] = "api/",
+            ["topicHref"] = pages.Add(Pages.ApiIndex),
+        }
+    );
     File.WriteAllText(Path.Join(output, "api-filter.yml"), ApiFilter.Create(root).ToJsonString());
 }
 
@@ -84,6 +99,9 @@ internal sealed class Pages(string root, string output)
         RegexOptions.Multiline | RegexOptions.Singleline
     );
 
+    // In a table, GitHub needs a backslash before a pipe in a code span, but docfx would show that backslash.
+    private static readonly Regex EscapedPipe = new(@"\\\|(?<=^\|([^`\n]*`[^`\n]*`)*[^`\n]*`[^`\n]*)", RegexOptions.Multiline);
+
     private readonly HashSet<string> _added = [];
 
     public List<string> Errors { get; } = [];
@@ -113,7 +131,8 @@ internal sealed class Pages(string root, string output)
         }
         else if (IsMarkdown(path))
         {
-            Write(target, AdjustLinks(File.ReadAllText(source), path, Path.GetDirectoryName(path)!, target));
+            var text = EscapedPipe.Replace(File.ReadAllText(source), "|");
+            Write(target, AdjustLinks(text, path, Path.GetDirectoryName(path)!, target));
         }
         else
         {
@@ -154,8 +173,7 @@ internal sealed class Pages(string root, string output)
                 .Select(name => $"- [`{name}`]({Uri.EscapeDataString(name)})\n")
         );
 
-    private string AdjustLinks(string text, string page, string folder, string target) =>
-        CodeOrLink.Replace(text, match =>
+    private string AdjustLinks(string text, string page, string folder, string target) => CodeOrLink.Replace(text, match =>
         {
             if (!match.Groups["path"].Success)
             {
@@ -207,13 +225,18 @@ internal static class ApiFilter
                 new JsonObject { ["exclude"] = new JsonObject { ["hasAttribute"] = hidden } },
                 CreateTypeRule("include", SupportedNamespaces),
                 CreateTypeRule("include", $"^({string.Join('|', recorded.Distinct())})$"),
-                CreateTypeRule("exclude", @"^Barnabas\.")
+                CreateTypeRule("exclude", @"^Barnabas\."),
+                // Every page would otherwise list the members that its type inherits from object.
+                CreateTypeRule("exclude", @"^System\.(Object|ValueType)$")
             ),
         };
     }
 
     private static JsonObject CreateTypeRule(string action, string pattern) =>
-        new() { [action] = new JsonObject { ["uidRegex"] = pattern, ["type"] = "Type" } };
+        new()
+        {
+            [action] = new JsonObject { ["uidRegex"] = pattern, ["type"] = "Type" },
+        };
 }
 
 internal static class Paths
