@@ -11,6 +11,9 @@ import { launchBrowser } from './cluster.js';
 
 const at = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const list = (folder, extension) => readdirSync(at(folder), { recursive: true }).filter((path) => path.endsWith(extension));
+// The API reference takes minutes, because it compiles the libraries.
+const hasApi = process.env.BARNABAS_LONG === '1';
+const needsApi = { skip: !hasApi && 'needs BARNABAS_LONG=1' };
 const failures = [];
 let server, browser, page, url;
 
@@ -23,9 +26,8 @@ async function findFreePort() {
 }
 
 async function search(query) {
-  await page.goto(url);
   await page.getByRole('searchbox', { name: 'Search' }).fill(query);
-  await page.locator('.search-list').waitFor();
+  await page.locator('.search-list', { hasText: `"${query}"` }).waitFor();
   return page.locator('.item-title a').evaluateAll((links) => links.map((link) => link.pathname));
 }
 
@@ -33,14 +35,15 @@ before(async () => {
   const port = await findFreePort();
   url = `http://127.0.0.1:${port}`;
   // The server is a child of the dotnet command, so the test ends their process group.
-  server = spawn(at('docs/build'), ['--serve', '--port', `${port}`], { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
+  const options = ['--serve', '--port', `${port}`, ...(hasApi ? [] : ['--no-api'])];
+  server = spawn(at('docs/build'), options, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   await new Promise((resolve, reject) => {
     server.stdout.on('data', (text) => text.includes(url) && resolve());
     server.on('exit', (code) => reject(new Error(`docs/build ended with code ${code}`)));
   });
   browser = await launchBrowser();
   page = await browser.newPage();
-  page.setDefaultTimeout(120_000);
+  page.setDefaultTimeout(60_000);
   page.on('pageerror', (error) => failures.push(`${page.url()}: ${error.message}`));
   page.on('request', (request) => new URL(request.url()).origin !== url && failures.push(request.url()));
   page.on('response', (response) => response.status() >= 400 && failures.push(response.url()));
@@ -63,13 +66,21 @@ test('the sidebar has the sections of the index, and leads to a page', async () 
   await page.waitForURL(`${url}/operate/schema-commands.html`);
 });
 
-test('search finds tasks, configuration keys, flags and types', async () => {
+test('search finds tasks, configuration keys, flags, error codes and cited pages', async () => {
+  await page.goto(url);
   assert.equal((await search('tiered storage'))[0], '/operate/tiered-storage.html');
-  assert.ok((await search('replace a disk')).includes('/operate/disks.html'));
-  assert.ok((await search('offsets.retention.minutes')).includes('/reference/configuration.html'));
-  assert.ok((await search('--keep-partitions')).includes('/reference/commands.html'));
+  assert.ok((await search('replace a disk?')).includes('/operate/disks.html'));
+  assert.equal((await search('min.insync.replicas'))[0], '/reference/configuration.html');
+  assert.equal((await search('--keep-partitions'))[0], '/reference/commands.html');
+  assert.ok((await search('NotEnoughReplicas')).includes('/operate/troubleshooting.html'));
+  assert.deepEqual(await search('docs/operate/disks.md'), ['/operate/disks.html']);
+  assert.deepEqual(await search('tiered xylophone[*'), []);
+});
+
+test('search finds the types and error codes of the API reference', needsApi, async () => {
+  await page.goto(url);
   assert.equal((await search('EmbeddedBroker'))[0], '/api/Barnabas.Broker.EmbeddedBroker.html');
-  assert.deepEqual(await search('tiered xylophone'), []);
+  assert.ok((await search('UNKNOWN_TOPIC_OR_PARTITION')).includes('/api/Barnabas.Base.ErrorCode.html'));
 });
 
 test('every diagram is drawn', async () => {
@@ -84,18 +95,18 @@ test('every diagram is drawn', async () => {
   }
 });
 
-test('the API reference documents the supported members, and no others', async () => {
+test('the API reference documents the supported members, and no others', needsApi, async () => {
   await page.goto(url);
-  await page.getByRole('link', { name: '.NET API', exact: true }).click();
+  await page.locator('#navbar').getByRole('link', { name: '.NET API', exact: true }).click();
   await page.locator('article').getByRole('link', { name: /^Producer</ }).click();
-  await page.getByRole('heading', { name: /^Produce\s*Async\(/ }).first().waitFor();
+  await page.getByRole('heading', { name: /^Send\s*Async\(/ }).first().waitFor();
   assert.match(await page.locator('article .summary').first().innerText(), /\w+ \w+/);
 
   const options = readFileSync(at('artifacts/site/api/Barnabas.Client.ConsumerOptions.html'), 'utf8');
   assert.match(options, /EnableAutoCommit/);
   assert.doesNotMatch(options, /CommitsByItself/);
-  const types = list('artifacts/site/api', '.html');
-  assert.deepEqual(types.filter((name) => name.startsWith('Barnabas.Messages.')), ['Barnabas.Messages.ApiKey.html', 'Barnabas.Messages.html']);
+  const messages = list('artifacts/site/api', '.html').filter((name) => name.startsWith('Barnabas.Messages.'));
+  assert.deepEqual(messages.sort(), ['Barnabas.Messages.ApiKey.html', 'Barnabas.Messages.html']);
 });
 
 test('a link to a file outside the manual shows that file', async () => {
@@ -106,9 +117,14 @@ test('a link to a file outside the manual shows that file', async () => {
   assert.equal(shown.trim(), readFileSync(at('packaging/monitoring/alerts.yaml'), 'utf8').trim());
 });
 
+test('code in a table shows its pipes without backslashes', async () => {
+  await page.goto(`${url}/reference/commands.html`);
+  assert.ok((await page.locator('td code').allTextContents()).some((text) => text.startsWith('--compression gzip|lz4|')));
+});
+
 test('pages with tables, diagrams and signatures fit 400 pixels', async () => {
   await page.setViewportSize({ width: 400, height: 800 });
-  for (const path of ['index', 'reference/configuration', 'concepts/replication', 'api/Barnabas.Client.Producer-2']) {
+  for (const path of ['index', 'reference/configuration', 'concepts/replication', ...(hasApi ? ['api/Barnabas.Client.Producer-2'] : [])]) {
     await page.goto(`${url}/${path}.html`);
     await page.waitForFunction(() => window.docfx?.ready);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400, path);

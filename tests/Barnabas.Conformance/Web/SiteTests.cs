@@ -2,14 +2,15 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Web;
 
-/// <summary>Tests <c>docs/build</c>. Tests cannot download docfx, so <c>./test --long</c> runs <c>docs/build --restore</c> first.</summary>
+/// <summary>Tests <c>docs/build</c>. Tests cannot download docfx, so <c>tests/prepare-packages</c> does.</summary>
 [Trait("Category", "Slow")]
 public sealed class SiteTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(20);
 
-    [PeerFact(Need.LongRun, Need.Linux, Need.Browser)]
-    public void Search_diagrams_and_API_reference_work_in_Chromium()
+    /// <summary>The script includes the API reference only at the long level.</summary>
+    [PeerFact(Need.Linux, Need.Browser)]
+    public void Navigation_search_and_diagrams_work_in_Chromium()
     {
         var result = Command.Run("node", ["--test-reporter=spec", Checkout.At("tests/Browser/site.test.js")], limit: Limit);
         Assert.True(result.ExitCode == 0, result.Text + result.Errors);
