@@ -21,7 +21,7 @@ internal enum ProxyAction
 /// </summary>
 internal sealed class Proxy : IDisposable
 {
-    private readonly Relay _relay = new();
+    private readonly ProxyListener _listener = new();
 
     /// <summary>Called with each request frame, without its length prefix.</summary>
     public Func<byte[], ProxyAction> OnRequest { get; set; } = _ => ProxyAction.Forward;
@@ -30,23 +30,23 @@ internal sealed class Proxy : IDisposable
     public Func<int, byte[], ProxyAction> OnResponse { get; set; } = (_, _) => ProxyAction.Forward;
 
     /// <summary>The port that clients connect to.</summary>
-    public int Port => _relay.Port;
+    public int Port => _listener.Port;
 
     /// <summary>Starts listening, and forwards to the broker on <paramref name="brokerPort"/>.</summary>
-    public void Start(int brokerPort) => _relay.Start(brokerPort, Serve);
+    public void Start(int brokerPort) => _listener.Start(brokerPort, Serve);
 
-    public void Dispose() => _relay.Dispose();
+    public void Dispose() => _listener.Dispose();
 
     private static void Pump(Stream from, Stream to, Func<byte[], ProxyAction> decide)
     {
         // Closing both streams ends the other direction.
         using Stream source = from,
             target = to;
-        while (Relay.ReadFrame(source) is var frame && decide(frame) is var action and not ProxyAction.Disconnect)
+        while (ProxyListener.ReadFrame(source) is var frame && decide(frame) is var action and not ProxyAction.Disconnect)
         {
             if (action == ProxyAction.Forward)
             {
-                Relay.WriteFrame(target, frame);
+                ProxyListener.WriteFrame(target, frame);
             }
         }
     }
@@ -54,7 +54,7 @@ internal sealed class Proxy : IDisposable
     private void Serve(Stream client, Stream broker)
     {
         ConcurrentDictionary<int, int> apis = []; // Maps the correlation IDs of pending requests to their API keys.
-        _relay.Run(() =>
+        _listener.Run(() =>
             Pump(broker, client, frame =>
                 OnResponse(apis.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame), out var api) ? api : -1, frame)
             )

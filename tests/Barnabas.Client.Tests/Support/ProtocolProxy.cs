@@ -12,15 +12,15 @@ namespace Barnabas.Client.Tests.Support;
 /// </summary>
 internal sealed class ProtocolProxy : IDisposable
 {
-    private readonly Dictionary<int, Relay> _relays;
+    private readonly Dictionary<int, ProxyListener> _listeners;
 
     /// <summary>Listens on one free port for each broker.</summary>
     public ProtocolProxy(params int[] brokerPorts)
     {
-        _relays = brokerPorts.ToDictionary(port => port, _ => new Relay());
-        foreach (var (brokerPort, relay) in _relays)
+        _listeners = brokerPorts.ToDictionary(port => port, _ => new ProxyListener());
+        foreach (var (brokerPort, listener) in _listeners)
         {
-            relay.Start(brokerPort, (client, broker) => Serve(client, broker, brokerPort));
+            listener.Start(brokerPort, (client, broker) => Serve(client, broker, brokerPort));
         }
     }
 
@@ -31,15 +31,15 @@ internal sealed class ProtocolProxy : IDisposable
     public Action<ProxyExchange>? Intercept { get; set; }
 
     /// <summary>The proxy's port for the first broker.</summary>
-    public int Port => _relays.Values.First().Port;
+    public int Port => _listeners.Values.First().Port;
 
-    public string BootstrapServers => string.Join(',', _relays.Values.Select(relay => $"127.0.0.1:{relay.Port}"));
+    public string BootstrapServers => string.Join(',', _listeners.Values.Select(listener => $"127.0.0.1:{listener.Port}"));
 
     /// <summary>The number of connections accepted so far.</summary>
-    public int Connections => _relays.Values.Sum(relay => relay.Connections);
+    public int Connections => _listeners.Values.Sum(listener => listener.Connections);
 
     /// <summary>Returns the proxy's port for a broker.</summary>
-    public int GetPort(int brokerPort) => _relays[brokerPort].Port;
+    public int GetPort(int brokerPort) => _listeners[brokerPort].Port;
 
     /// <summary>Delivers a request over a new connection, as if the network had delayed it until after its own connection closed.</summary>
     public static void Deliver(ProxyExchange exchange)
@@ -52,11 +52,11 @@ internal sealed class ProtocolProxy : IDisposable
     /// <summary>
     /// Closes all connections. Fails the test if a request exceeded <see cref="Release"/>, or <see cref="Intercept"/> threw.
     /// </summary>
-    public void Dispose() => Assert.All(_relays.Values, relay => relay.Dispose());
+    public void Dispose() => Assert.All(_listeners.Values, listener => listener.Dispose());
 
     private void Serve(Stream client, Stream broker, int brokerPort)
     {
-        while (Handle(new ProxyExchange(Relay.ReadFrame(client), brokerPort, exchange => Forward(exchange, broker)), client))
+        while (Handle(new ProxyExchange(ProxyListener.ReadFrame(client), brokerPort, exchange => Forward(exchange, broker)), client))
         {
             // Continue with the next request.
         }
@@ -64,8 +64,8 @@ internal sealed class ProtocolProxy : IDisposable
 
     private static byte[]? Forward(ProxyExchange exchange, Stream upstream)
     {
-        Relay.WriteFrame(upstream, exchange.RequestFrame);
-        return exchange.Api == ApiKey.Produce && exchange.GetRequest<ProduceRequest>().Acks == 0 ? null : Relay.ReadFrame(upstream);
+        ProxyListener.WriteFrame(upstream, exchange.RequestFrame);
+        return exchange.Api == ApiKey.Produce && exchange.GetRequest<ProduceRequest>().Acks == 0 ? null : ProxyListener.ReadFrame(upstream);
     }
 
     /// <summary>Handles one exchange. Returns false if the connection must be closed.</summary>
@@ -90,7 +90,7 @@ internal sealed class ProtocolProxy : IDisposable
         if (exchange.ResponseFrame is not null)
         {
             Rewrite(exchange);
-            Relay.WriteFrame(downstream, exchange.ResponseFrame);
+            ProxyListener.WriteFrame(downstream, exchange.ResponseFrame);
         }
 
         return true;
@@ -120,6 +120,6 @@ internal sealed class ProtocolProxy : IDisposable
                 break;
         }
 
-        int Map(int port) => _relays.GetValueOrDefault(port)?.Port ?? port;
+        int Map(int port) => _listeners.GetValueOrDefault(port)?.Port ?? port;
     }
 }

@@ -9,7 +9,7 @@ namespace Barnabas.Shared;
 /// The connections of a proxy: it listens on a loopback port, connects each client to a broker, and gives both streams to a callback on
 /// a new thread. Both connections close when the callback ends. Thread-safe.
 /// </summary>
-internal sealed class Relay : IDisposable
+internal sealed class ProxyListener : IDisposable
 {
     private const int StackBytes = 512 * 1024;
 
@@ -19,7 +19,7 @@ internal sealed class Relay : IDisposable
     private int _connections;
     private bool _isDisposed;
 
-    public Relay()
+    public ProxyListener()
     {
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         Port = ((IPEndPoint)_listener.LocalEndPoint!).Port;
