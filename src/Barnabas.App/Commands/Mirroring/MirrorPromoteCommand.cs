@@ -153,7 +153,7 @@ internal static class MirrorPromoteCommand
             );
             Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
             Console.Error.WriteLine(
-                "A group without mirrored offsets starts at its reset position, and can skip records. Check with 'barnabas group lag'."
+                "A group without mirrored offsets starts at its reset position, and can skip records. See 'barnabas group lag GROUP'."
             );
             if (promotion.IsSourceAlive(before))
             {

@@ -143,7 +143,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
                 result.AddNote(
                     "",
                     $"the group '{group}' may lack offsets of '{topic.Name}', and would then start at its reset position; "
-                        + "check it with 'barnabas group lag' before its consumers start"
+                        + "check it with 'barnabas group lag GROUP' before its consumers start"
                 );
             }
         }
