@@ -2,7 +2,7 @@ using Barnabas.Client.Serialization;
 
 namespace Orders.Tour;
 
-/// <summary>An order in the shop. Orders are numbered in the sequence in which they are sent, and the customer is the record's key.</summary>
+/// <summary>An order in the shop. Orders are numbered in the sequence in which they are sent. The customer is the key.</summary>
 public sealed record Order(int Number, string Customer, string Item)
 {
     private static readonly string[] Items = ["book", "lamp", "pen", "chair", "kettle", "scarf", "clock"];

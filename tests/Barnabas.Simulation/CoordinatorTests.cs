@@ -7,7 +7,7 @@ namespace Barnabas.Simulation;
 public sealed class CoordinatorTests(ITestOutputHelper output)
 {
     private const int MinSteps = 2_300;
-    private static readonly SeedRange Range = new(nameof(CoordinatorTests), percent: 100, quickSeeds: 4);
+    private static readonly SeedRange Range = new(nameof(CoordinatorTests), percent: 100, quickSeeds: 20);
 
     private static readonly string[] FaultKinds =
     [

@@ -2,7 +2,7 @@ namespace Orders.Tour.Hosting;
 
 internal static class BackgroundWork
 {
-    /// <summary>Runs endless work, such as a consumer, until <paramref name="during"/> ends. If either fails, the other is canceled.</summary>
+    /// <summary>Runs endless work, such as a consumer, until <paramref name="during"/> ends. A failure cancels the other.</summary>
     public static async Task RunDuringAsync(
         Func<CancellationToken, Task> work,
         Func<CancellationToken, Task> during,

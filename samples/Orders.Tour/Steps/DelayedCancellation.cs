@@ -34,7 +34,7 @@ internal static class DelayedCancellation
         Narrator.Say($"The delay has passed. The topic \"{Target}\" received only the unpaid order {unpaid.Number}.");
     }
 
-    /// <summary>Waits until a schedule topic has released or dropped all its records. The tour can then verify what did not arrive.</summary>
+    /// <summary>Waits until a schedule topic has released or dropped all its records, so that no other record can arrive.</summary>
     public static async Task WaitUntilReleasedAsync(Admin admin, string scheduleTopic, CancellationToken cancel)
     {
         while (await admin.Schedules.ListRecordsAsync(scheduleTopic, cancellationToken: cancel).AnyAsync(cancel))

@@ -45,6 +45,7 @@ public sealed class AdminNetworkTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Retry_after_a_lost_response_succeeds_if_the_change_was_applied()
     {
         await using var broker = await EmbeddedBroker.StartAsync();

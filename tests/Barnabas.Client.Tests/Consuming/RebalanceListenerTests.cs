@@ -50,6 +50,7 @@ public sealed class RebalanceListenerTests(BrokersFixture brokers) : IRebalanceL
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Disposal_revokes_and_leaves_the_group_while_the_listener_is_blocked()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));

@@ -25,6 +25,7 @@ public sealed class HostingPageTests
         """;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Program_on_the_page_compiles()
     {
         var parts = Snippets

@@ -79,6 +79,7 @@ public sealed partial class ConfluentSettingsTests
         });
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Common_section_differs_only_in_not_warning_about_settings_of_other_clients() =>
         Assert.All(All.Where(each => each.Client != typeof(SchemaRegistryOptions)), each =>
         {

@@ -111,6 +111,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Single_awaited_send_does_not_linger()
     {
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 });

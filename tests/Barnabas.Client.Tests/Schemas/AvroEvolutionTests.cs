@@ -17,6 +17,7 @@ public sealed class AvroEvolutionTests(RegistryBroker broker)
     private const int ValuesPerRound = 6;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Evolved_schema_reads_the_right_value_or_rejects_the_record()
     {
         var (rounds, readable) = (ReadOption("BARNABAS_AVRO_ROUNDS") ?? 300, 0);

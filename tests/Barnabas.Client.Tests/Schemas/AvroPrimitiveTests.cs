@@ -15,6 +15,7 @@ public sealed class AvroPrimitiveTests(RegistryBroker broker) : IDisposable
     public void Dispose() => _theirs.Dispose();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Primitives_have_the_bytes_and_schemas_of_Confluents_serializers()
     {
         await ExchangeAsync("", "Grüße 😀", new string('x', 200));

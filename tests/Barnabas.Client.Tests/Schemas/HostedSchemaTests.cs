@@ -26,6 +26,7 @@ public sealed class HostedSchemaTests(RegistryBroker broker) : IDisposable
     public void Dispose() => _outage.Dispose();
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task Outage_postpones_records_and_forwarded_records_keep_their_schema(bool isBatch)
     {
         var host = await StartConsumerAsync(isBatch);

@@ -145,6 +145,7 @@ public sealed class MultiTypeSerdeTests(RegistryBroker broker) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Json_types_are_exchanged_with_Confluent()
     {
         var subject = SubjectNames.TopicRecord(_topic);

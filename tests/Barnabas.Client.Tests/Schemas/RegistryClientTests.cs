@@ -124,6 +124,7 @@ public sealed class RegistryClientTests(RegistryBroker broker)
     }
 
     [Theory, InlineData("TLS"), InlineData("SASL")]
+    [Trait("Category", "Slow")]
     public async Task Client_authenticates_as_on_the_listener(string listener)
     {
         using var secure = new SecureListeners();

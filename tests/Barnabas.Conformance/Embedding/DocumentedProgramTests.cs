@@ -105,6 +105,7 @@ public sealed class DocumentedProgramTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Cluster_nodes_can_be_killed_and_isolated()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);

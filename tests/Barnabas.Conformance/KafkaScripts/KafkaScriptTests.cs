@@ -37,7 +37,6 @@ public sealed class FormattedDirectoryTests
     [ProgramTheory]
     [InlineData("--standalone")]
     [InlineData(null)]
-    [Trait("Category", "Slow")]
     public void Barnabas_starts_on_the_formatted_directory(string? option) => FormatAndStart(BrokerKind.Barnabas, option);
 
     [Trait("Category", "Slow")]

@@ -71,6 +71,7 @@ public sealed class StartErrorTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Directories_of_two_clusters_are_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);

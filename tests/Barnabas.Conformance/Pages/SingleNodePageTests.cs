@@ -97,6 +97,7 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public void Documented_command_adds_a_project_reference_to_a_clone()
     {
         using var runner = new PageRunner(linkExecutable: false);

@@ -147,7 +147,7 @@ public sealed class TourTests : IDisposable
             $"{pattern} in /{url}"
         );
 
-    /// <summary>Returns the command lines of the live processes in the tour's session, including those that have lost their parent.</summary>
+    /// <summary>Returns the command lines of the live processes in the tour's session, including orphaned ones.</summary>
     private static List<string> ListProcesses(ChildProcess tour)
     {
         List<string> commands = [];

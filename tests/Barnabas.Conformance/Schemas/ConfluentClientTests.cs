@@ -74,6 +74,7 @@ public sealed class ConfluentClientTests(RegistryFixture fixture) : IClassFixtur
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Json_serializer_registers_the_schema_of_a_class()
     {
         var message = await SendAsync(new JsonSerializer<Order>(_client), new("tea"));

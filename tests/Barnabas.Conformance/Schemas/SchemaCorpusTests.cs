@@ -13,6 +13,7 @@ public sealed class SchemaCorpusTests
     private readonly RegistryHttp _registry = new();
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Archived_registry_keeps_its_responses_and_IDs()
     {
         if (Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS_SCHEMAS") is not null && !Corpus.SchemaNames.Contains(CorpusName))

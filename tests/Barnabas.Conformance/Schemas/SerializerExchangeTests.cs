@@ -51,6 +51,7 @@ public sealed class SerializerExchangeTests(RegistryFixture fixture) : IClassFix
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Json_records_are_exchanged_and_satisfy_the_exported_schema()
     {
         var serde = await _ours.CreateJsonSerdeAsync(Subject, OrderType);

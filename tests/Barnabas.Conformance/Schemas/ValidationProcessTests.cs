@@ -14,6 +14,7 @@ public sealed class ValidationProcessTests
     private readonly RegistryHttp _registry = new();
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task Broker_without_the_REST_API_validates_payloads()
     {
         using var broker = BrokerProcess.Start(_registry.Settings);

@@ -8,6 +8,7 @@ namespace Barnabas.Conformance.Transactions;
 public sealed class FirstSequenceTests
 {
     [BrokerFact]
+    [Trait("Category", "Slow")]
     public void First_batch_of_a_transaction_is_not_overtaken() => AssertRules(BrokerKind.Barnabas);
 
     [BrokerFact(Need.Kafka)]

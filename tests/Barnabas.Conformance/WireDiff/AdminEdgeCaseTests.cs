@@ -11,6 +11,7 @@ public sealed class AdminEdgeCaseTests
     private const int LongTimeoutMs = 120_000;
 
     [BrokerTheory, InlineData(nameof(BrokerKind.Barnabas)), InlineData(nameof(BrokerKind.Kafka))]
+    [Trait("Category", "Slow")]
     public void Zero_timeouts_and_deleted_topics_get_the_same_responses_as_from_Kafka(string kind)
     {
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind));

@@ -86,6 +86,7 @@ public sealed class CopyTests
 
     [Theory]
     [InlineData("", true), InlineData("east.", false)]
+    [Trait("Category", "Slow")]
     public async Task Schema_topic_is_skipped_with_one_warning_unless_the_mirror_has_a_prefix(string prefix, bool isSkipped)
     {
         await using var rig = await MirrorRig.StartAsync();

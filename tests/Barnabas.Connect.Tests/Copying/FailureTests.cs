@@ -15,6 +15,7 @@ public sealed class FailureTests
 {
     // https://github.com/apache/kafka/pull/20513
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Deleted_records_stop_only_their_topic_until_the_loss_is_accepted()
     {
         await using var rig = await MirrorRig.StartAsync();
@@ -63,6 +64,7 @@ public sealed class FailureTests
 
     // https://github.com/apache/kafka/pull/22248
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Recreated_source_topic_stops_until_the_target_topic_is_deleted()
     {
         await using var rig = await MirrorRig.StartAsync();
@@ -200,6 +202,7 @@ public sealed class FailureTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Created_topics_accept_what_the_source_has_accepted()
     {
         var lenient = KeyValuePair.Create("log.message.timestamp.after.max.ms", $"{long.MaxValue}");
@@ -290,6 +293,7 @@ public sealed class FailureTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Diagnosis_reports_a_failed_topic_and_a_mirror_without_instances()
     {
         await using var rig = await MirrorRig.StartAsync();

@@ -136,6 +136,7 @@ public sealed class InstanceTests
     [InlineData("snapshot", "r1 t r1 r2 r3 c4")]
     [InlineData("now", "r1 c4")]
     [InlineData("1", "r1 c3 c4")]
+    [Trait("Category", "Slow")]
     public async Task Reset_continues_the_sequence_from_a_new_position(string to, string expected)
     {
         await using var rig = await PipelineRig.StartAsync();
@@ -170,6 +171,7 @@ public sealed class InstanceTests
     [Theory]
     [InlineData("reset")]
     [InlineData("delete")]
+    [Trait("Category", "Slow")]
     public async Task Instance_that_starts_during_a_change_of_the_state_stands_by(string command)
     {
         await using var rig = await PipelineRig.StartAsync();
@@ -223,6 +225,7 @@ public sealed class InstanceTests
     [InlineData("{}", "The entry 'checkpoint' of the state topic is invalid")]
     [InlineData("""{"identity":"","position":"0","sequence":0,"version":2}""", "The state topic has format 2")]
     [InlineData(null, "The state topic lists tables but has no position")]
+    [Trait("Category", "Slow")]
     public async Task Unusable_checkpoint_stops_the_capture(string? value, string expected)
     {
         await using var rig = await PipelineRig.StartAsync();

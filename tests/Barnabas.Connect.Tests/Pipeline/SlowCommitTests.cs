@@ -34,6 +34,7 @@ public sealed class SlowCommitTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Mirror_with_slow_commits_batches_partitions()
     {
         await using var rig = await MirrorRig.StartAsync();

@@ -130,6 +130,7 @@ public sealed class SnapshotTests
     [Theory]
     [InlineData("CREATE TABLE a (id int)", "ddl c1")]
     [InlineData("create table if not exists a (id int)", "ddl c1 r1")]
+    [Trait("Category", "Slow")]
     public async Task Table_needs_no_snapshot_only_if_the_stream_proves_its_creation(string sql, string expected)
     {
         await using var rig = await PipelineRig.StartAsync();

@@ -10,6 +10,7 @@ public sealed class JsonCampaignTests
     private const int Rounds = 1500;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_compatible_reader_accepts_the_data_of_the_writer() =>
         Run(random =>
         {

@@ -23,6 +23,7 @@ public sealed class ProtobufCampaignTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_mutated_schema_is_rejected_with_a_position_or_is_stable()
     {
         var descriptors = Array.ConvertAll(All, text => Convert.FromBase64String(Parse(text).SerializedText));

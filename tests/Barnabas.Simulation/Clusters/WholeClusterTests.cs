@@ -13,7 +13,7 @@ namespace Barnabas.Simulation.Clusters;
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
     private const int MinSteps = 5_000;
-    private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 4);
+    private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 40);
 
     private static readonly string[] FaultKinds =
     [
@@ -45,6 +45,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     ];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Quick_seeds_hold_all_invariants() => RunSeeds(Range.Quick);
 
     [Fact]

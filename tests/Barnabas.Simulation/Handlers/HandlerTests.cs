@@ -5,9 +5,10 @@ namespace Barnabas.Simulation.Handlers;
 /// <summary>Runs hosted consumers against a model of order, progress, memory, commits and shutdown.</summary>
 public sealed class HandlerTests(ITestOutputHelper output)
 {
-    private static readonly SeedRange Seeds = new(nameof(HandlerTests), percent: 20, quickSeeds: 10);
+    private static readonly SeedRange Seeds = new(nameof(HandlerTests), percent: 20, quickSeeds: 50);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void First_seeds_keep_all_invariants_and_repeat_their_traces()
     {
         ulong[] seeds = [.. Seeds.Quick];

@@ -10,9 +10,10 @@ namespace Barnabas.Simulation.Operators;
 /// </summary>
 public sealed class OperatorMistakeTests(ITestOutputHelper output)
 {
-    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 10);
+    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 80);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Quick_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Quick);
 
     [Fact]
@@ -20,6 +21,7 @@ public sealed class OperatorMistakeTests(ITestOutputHelper output)
     public void Remaining_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Remaining);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(3).Hash, Run(3).Hash);
 
     // Every 32 seeds cover each mistake in each layout.

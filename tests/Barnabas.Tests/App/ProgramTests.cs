@@ -105,6 +105,7 @@ public sealed class ProgramTests : IDisposable
     [InlineData("epoll", true)]
     [InlineData("sockets", false)]
     [ConfigKey("barnabas.network.transport")]
+    [Trait("Category", "Slow")]
     public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string transport, bool waitsInEpoll)
     {
         using var process = Start(

@@ -36,6 +36,7 @@ public sealed class ResourceLimitTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Low_file_limit_rejects_connections_but_not_topics_or_writes()
     {
         var process = Start($"ulimit -n {MaxOpenFiles}");
@@ -115,6 +116,7 @@ public sealed class ResourceLimitTests : IDisposable
 
     [PeerFact(Need.Linux)]
     [ConfigKey("barnabas.log.max.open.files")]
+    [Trait("Category", "Slow")]
     public async Task Configured_limit_bounds_the_open_segment_files()
     {
         var process = Start("export KAFKA_BARNABAS_LOG_MAX_OPEN_FILES=5");
@@ -133,6 +135,7 @@ public sealed class ResourceLimitTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Out_of_memory_ends_the_process_with_one_line()
     {
         var process = Start("export DOTNET_GCHeapHardLimit=3000000"); // 48 MiB; the number is hexadecimal.

@@ -9,6 +9,7 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Bench;
 
 /// <summary>Runs the program behind bench/compare with tiny workloads. No test asserts a speed.</summary>
+[Trait("Category", "Slow")]
 public sealed class CompareTests : IDisposable
 {
     private const string Manual = "docs/reference/benchmarks.md";
@@ -193,7 +194,7 @@ public sealed class CompareTests : IDisposable
         Assert.Contains("cannot publish many: it needs the native Barnabas executable", result.Errors);
     }
 
-    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux)]
     public void Crash_during_a_measured_shutdown_fails_the_run()
     {
         var program = WriteScript($"trap 'kill -9 $!; wait; exit 143' TERM\n'{ProgramTests.Program}' \"$@\" &\nwait");
@@ -203,7 +204,7 @@ public sealed class CompareTests : IDisposable
         AssertNothingRemains();
     }
 
-    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux)]
     public void Failure_shows_the_first_error_and_the_last_output_once()
     {
         var program = WriteScript(
@@ -215,7 +216,7 @@ public sealed class CompareTests : IDisposable
         Assert.Single(errors.Split('\n'), line => line.StartsWith("ERROR effect 99", StringComparison.Ordinal));
     }
 
-    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux)]
     public void Run_measures_both_programs_in_every_round_and_leaves_nothing_behind()
     {
         string[] workloads = ["start", "idempotent", "lz4", "read", "steady", "topics-8", "many"];
@@ -231,7 +232,7 @@ public sealed class CompareTests : IDisposable
         AssertNothingRemains();
     }
 
-    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux)]
     public void Interruption_stops_the_broker_and_removes_its_data()
     {
         string[] arguments = [Compare, .. Measuring, "--only", "trickle", "--scale", "0.01", "--seconds", "600"];
@@ -253,7 +254,7 @@ public sealed class CompareTests : IDisposable
         }
     }
 
-    [PeerFact(Need.Linux, Need.Kafka, Need.LongRun), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux, Need.Kafka, Need.LongRun)]
     public void Java_clients_drive_a_cluster_over_TLS_and_through_failovers()
     {
         var text = Run([.. Measuring, .. Smallest, "--only", "cluster-tls-consume,failover"]).Succeeded().Text;
@@ -262,7 +263,7 @@ public sealed class CompareTests : IDisposable
         AssertNothingRemains();
     }
 
-    [PeerFact(Need.Linux, Need.Kafka, Need.LongRun), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux, Need.Kafka, Need.LongRun)]
     public void Rate_that_the_cluster_does_not_sustain_fails_the_run()
     {
         // The followers' fetches wait for more bytes than the load has, which delays every acknowledgement.
@@ -273,7 +274,7 @@ public sealed class CompareTests : IDisposable
         AssertNothingRemains();
     }
 
-    [PeerFact(Need.Linux, Need.LongRun), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux, Need.LongRun)]
     public void Feature_workloads_run_without_Kafka()
     {
         string[] workloads = ["commits", "ordering-100-6", "mirror-copy", "handshake-ec", "client-await", "console-search", "command-lag"];

@@ -61,6 +61,7 @@ public sealed class TransactionKeyTests
     [ConfigKey("transaction.state.log.segment.bytes")]
     [ConfigKey("transaction.state.log.min.isr")]
     [ConfigKey("transaction.state.log.replication.factor")]
+    [Trait("Category", "Slow")]
     public async Task Transaction_state_topic_is_created_with_the_configured_settings()
     {
         await using var broker = await ConfiguredBroker.Start(

@@ -25,6 +25,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private double _maxAllocationRatio;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Mutated_frames_decode_or_are_malformed() => Run(QuickFrames);
 
     [Fact, Trait("Category", "Slow")]

@@ -95,6 +95,7 @@ public sealed class RecordFilterTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Mutated_expressions_fail_only_with_an_explanation()
     {
         const string Seed = "!(value.items[1]['sku'].matches(\"b\\d\") || key in [1, 'x']) && has(headers.trace) && size(key) >= -1.5e3";

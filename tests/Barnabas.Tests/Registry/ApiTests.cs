@@ -266,6 +266,7 @@ public sealed class ApiTests : RegistryNode
         );
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Input_beyond_a_limit_is_rejected()
     {
         (await Registry.RegisterAsync("s", new string('[', 100_000))).AssertFails(42201, "200");

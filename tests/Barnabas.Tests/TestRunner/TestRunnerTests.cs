@@ -6,6 +6,7 @@ namespace Barnabas.Tests.TestRunner;
 /// <summary>
 /// Runs the program behind <c>./test</c> in a temporary checkout. Scripts replace the builds and the test programs, which take minutes.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class TestRunnerTests : IDisposable
 {
     private const string Messages = """
@@ -108,7 +109,7 @@ public sealed class TestRunnerTests : IDisposable
         WriteScript("tests/install-clients", "until [ -e started ]; do sleep 0.1; done; exit 1");
         Assert.EndsWith(
             "failed: installing the third-party clients\n0 passed, 1 failed, 0 skipped\nexit code 1\n",
-            Run("runner --quick --install-clients")
+            Run("runner --only simulation --install-clients")
         );
     }
 
@@ -183,8 +184,13 @@ public sealed class TestRunnerTests : IDisposable
         var start = new ProcessStartInfo("/bin/sh", ["-c", script]) { RedirectStandardOutput = true, WorkingDirectory = _folder.Path };
         start.Environment["RUNNER"] = Runner;
         using var process = Programs.Start(start);
-        var output = process.StandardOutput.ReadToEnd();
-        Assert.True(process.WaitForExit(Polling.Limit), output);
-        return output;
+        var output = process.StandardOutput.ReadToEndAsync();
+        if (!process.WaitForExit(Polling.Limit))
+        {
+            process.Kill(entireProcessTree: true);
+            Assert.Fail($"'{command}' did not end: {output.Result}");
+        }
+
+        return output.Result;
     }
 }

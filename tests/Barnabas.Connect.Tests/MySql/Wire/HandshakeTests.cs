@@ -124,6 +124,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Mutated_responses_cause_only_the_declared_exceptions()
     {
         byte[] end = [0xFE, 0, 0, 0, 0];

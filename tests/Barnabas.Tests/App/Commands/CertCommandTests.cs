@@ -55,6 +55,7 @@ public sealed class CertCommandTests(CommandShell shell)
     /// A mistake in a mapping rule can silently produce the wrong principal, which is otherwise noticed only when access is denied.
     /// </summary>
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Cert_show_prints_the_mapped_principal()
     {
         var result = await shell.RunAsync(

@@ -45,6 +45,7 @@ public sealed class PipeTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Exit_stops_with_a_trailing_marker_and_empty_partitions()
     {
         await shell.RunAsync("barnabas topic create marked --partitions 3");

@@ -56,6 +56,7 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Actions_need_execute_and_reach_every_partition()
     {
         var (input, hold) = (_shell.Save("0 a\n1 a\n2 a\n1 b\n2 c\n"), "-H barnabas.action=hold -H barnabas.delay.ms=0");
@@ -79,6 +80,7 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Durability_settings_are_copied_and_differences_from_the_target_are_reported()
     {
         await using var admin = _shell.CreateAdmin();

@@ -102,6 +102,7 @@ public sealed class LocalClusterStarterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Startup_error_is_reported_once()
     {
         var process = Start("--config", "node.id=7");

@@ -14,6 +14,7 @@ public sealed class ServiceManagerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [PeerTheory(Need.Linux), InlineData("socket"), InlineData("abstract")]
+    [Trait("Category", "Slow")]
     public async Task Service_manager_is_notified_of_ready_and_stopping(string kind)
     {
         var path = _folder.At("notify");

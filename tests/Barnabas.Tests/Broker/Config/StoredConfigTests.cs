@@ -56,6 +56,7 @@ public sealed class StoredConfigTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Follower_without_a_store_logs_the_cause_once()
     {
         using var folder = new TempFolder();

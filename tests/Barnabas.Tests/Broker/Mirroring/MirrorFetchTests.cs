@@ -108,6 +108,7 @@ public sealed class MirrorFetchTests : MirrorSites
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Backlog_does_not_starve_other_topics_if_the_source_grants_no_fetch_session()
     {
         const int Backlog = 500;
@@ -142,6 +143,7 @@ public sealed class MirrorFetchTests : MirrorSites
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task Log_start_follows_the_source_unless_the_mirror_has_its_own_retention(bool hasOwnRetention)
     {
         await StartMirrorAsync("retention.ms=123456789", $"own.retention={hasOwnRetention}");

@@ -70,6 +70,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Randomly_fragmented_frames_are_reassembled(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));

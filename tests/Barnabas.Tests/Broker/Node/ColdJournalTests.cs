@@ -11,6 +11,7 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class ColdJournalTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Cold_fetch_that_ends_before_the_cached_bytes_succeeds()
     {
         var disk = new ColdDisk();

@@ -17,6 +17,7 @@ public sealed class ConsumerModelTests
     [Theory]
     [InlineData(0, 25)]
     [InlineData(1000, 25)]
+    [Trait("Category", "Slow")]
     public void Replaying_the_log_gives_the_live_state_and_partitions_have_one_owner(int first, int seeds)
     {
         var epochs = 0;

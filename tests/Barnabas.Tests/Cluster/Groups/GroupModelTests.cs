@@ -20,6 +20,7 @@ public sealed class GroupModelTests
     [InlineData(0, 40)]
     [InlineData(1000, 40)]
     [InlineData(2000, 40)]
+    [Trait("Category", "Slow")]
     public void Partitions_have_one_owner_and_offsets_never_decrease(int first, int seeds)
     {
         var (commits, generations) = (0, 0);

@@ -15,6 +15,7 @@ public sealed class LostCoordinatorTests
     [Theory]
     [InlineData(0)]
     [InlineData(500)]
+    [Trait("Category", "Slow")]
     public void Acknowledged_offsets_survive_coordinator_failover(int first)
     {
         var (acknowledged, lost) = (0, 0);

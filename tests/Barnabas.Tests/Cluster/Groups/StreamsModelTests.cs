@@ -14,6 +14,7 @@ public sealed class StreamsModelTests
     private const int Partitions = 4;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Each_task_has_at_most_one_owner_and_eventually_exactly_one() =>
         Assert.All(Enumerable.Range(0, 60), seed => new Scenario(seed).Run());
 

@@ -59,6 +59,7 @@ public sealed class TaskAssignorTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Random_histories_have_valid_balanced_and_stable_assignments()
     {
         for (var seed = 0; seed < 300; seed++)

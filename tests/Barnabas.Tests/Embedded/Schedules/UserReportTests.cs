@@ -141,6 +141,7 @@ public sealed class UserReportTests
 
     // https://github.com/apache/pulsar/issues/16763
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Far_more_records_wait_than_the_index_holds()
     {
         const int Count = 10_000,

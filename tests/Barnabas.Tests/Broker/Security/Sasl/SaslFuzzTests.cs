@@ -88,6 +88,7 @@ public sealed class SaslFuzzTests
 
     /// <summary>The JWKS document may come from a broken issuer or an impostor.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void Mutated_JWKS_documents_are_parsed_or_rejected()
     {
         using var issuer = new TokenIssuer();
