@@ -10,7 +10,6 @@ if (args is not ([] or ["--exit"]) || Environment.GetEnvironmentVariable("BARNAB
 }
 
 using var signals = new StopSignals();
-signals.Token.Register(Narrator.StopWarnings);
 var hasPassed = false;
 try
 {

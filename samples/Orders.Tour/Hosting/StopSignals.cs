@@ -22,6 +22,7 @@ internal sealed class StopSignals : IDisposable
         {
             context.Cancel = true;
             ExitCode = exitCode;
+            Narrator.StopWarnings();
             _ = _stop.CancelAsync();
         });
 }

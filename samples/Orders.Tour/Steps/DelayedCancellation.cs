@@ -22,10 +22,11 @@ internal static class DelayedCancellation
             $"The shop schedules the cancellation of orders {unpaid.Number} and {paid.Number}, due in {delay.TotalSeconds} seconds."
         );
         await producer.SendAsync(new(ScheduleTopic, $"order-{unpaid.Number}", unpaid) { Delay = delay }, cancel);
-        await producer.SendAsync(new(ScheduleTopic, $"order-{paid.Number}", paid) { Delay = delay }, cancel);
 
-        // The key names the waiting record.
+        // The key names the waiting record. On a busy machine, a wait for its acknowledgement could outlast this short delay.
+        var scheduled = producer.SendAsync(new(ScheduleTopic, $"order-{paid.Number}", paid) { Delay = delay }, cancel);
         await producer.CancelAsync(ScheduleTopic, $"order-{paid.Number}", cancel);
+        await scheduled;
         Narrator.Say($"Order {paid.Number} is paid, so the shop withdraws its cancellation.");
 
         await WaitUntilReleasedAsync(admin, ScheduleTopic, cancel);
