@@ -82,8 +82,8 @@ internal static class Tables
                 : string.Join('\n', ["| Median (range) | Barnabas | Kafka |", "|---|--:|--:|", .. rows.Select(row => row.Text)]),
             rows.Count == 0 ? null : DescribePrograms(rows.ConvertAll(row => row.Run)),
             FindLosses(results) is [var worst, ..]
-                ? $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss is in \"{worst.Metric.Title}\"\n"
-                    + $"of the workload `{worst.Workload.Name}`: {worst.Workload.Label}."
+                ? $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss is in the workload\n"
+                    + $"\"{worst.Workload.Label}\", where \"{worst.Metric.Title}\" is {1 / worst.Ratio:0.0} times worse."
                 : null
         );
     }

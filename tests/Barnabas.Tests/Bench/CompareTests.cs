@@ -92,7 +92,7 @@ public sealed class CompareTests : IDisposable
         Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
         Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, FullResults)));
         Assert.Matches(
-            @"(?s)cut short\) \| 800 ms \| 2 ms \|.*first response.*Barnabas 1.2.3 \(checkout abcd1234\).*loses.*`openmessaging`",
+            @"(?s)cut short\) \| 800 ms \| 2 ms \|.*first response.*Barnabas 1.2.3 \(checkout abcd1234\).*loses.*is 400.0 times worse",
             File.ReadAllText(readme)
         );
         Assert.Matches(
