@@ -14,6 +14,7 @@ try
     using var results = ResultFolder.Lock();
     using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Children.OnInterrupt);
     using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Children.KillAll());
+    using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ => Children.KillAll());
     TestEnvironment.Apply(options);
     var report = await new Schedule(options).RunAsync();
     return Children.IsInterrupted ? 130 : report.Print(options);

@@ -90,7 +90,7 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
             return $"a test or a fixture took over {HangLimit.TotalSeconds} s{running}";
         }
 
-        if (!_isComplete || (code != 0 && _counts[(int)Outcome.Failed] == 0))
+        if (!_isComplete || _running.Count > 0 || (code != 0 && _counts[(int)Outcome.Failed] == 0))
         {
             return $"the test run ended with code {code}{running}";
         }
@@ -116,10 +116,10 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
                     using var message = JsonDocument.Parse(line.AsMemory(start));
                     OnMessage(message.RootElement);
                 }
-                catch (JsonException)
+                catch (Exception error) when (error is JsonException or InvalidOperationException)
                 {
                     _log.Add(line);
-                    report.Fail($"{project.Name}: a message of the test run is incomplete; see {LogPath}");
+                    report.Fail($"{project.Name}: a message of the test run is malformed; see {LogPath}");
                 }
             }
         }

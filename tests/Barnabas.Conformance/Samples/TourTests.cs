@@ -129,7 +129,10 @@ public sealed class TourTests : IDisposable
 
     /// <summary>Removes what varies between runs: the numbers, the temporary folder, and how the workers share the jobs.</summary>
     private static IEnumerable<string> Normalize(string output) =>
-        Regex.Replace(output, @"\S*barnabas-tour-\w+|\(delivery \d+\)|[\d, ]", "").Split('\n').Distinct();
+        Regex
+            .Replace(output, @"\S*barnabas-tour-\w+|\(delivery \d+\)|[\d, ]", "")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Distinct();
 
     private static void WaitFor(ChildProcess tour, string text)
     {

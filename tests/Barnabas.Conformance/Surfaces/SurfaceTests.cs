@@ -57,7 +57,7 @@ public sealed class SurfaceTests
 
         Assert.True(
             surface == File.ReadAllText(Checkout.At(page)),
-            $"{page} lacks new APIs; add them with: " + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface"
+            $"{page} lacks new APIs; add them with: BARNABAS_UPDATE=1 ./test --only conformance --filter Surface"
         );
     }
 

@@ -65,6 +65,7 @@ public sealed class TestRunnerTests : IDisposable
 
     [PeerTheory(Need.Linux)]
     [InlineData("finish", "no test ran")]
+    [InlineData("start T.Open; finish", "ended with code 0; these tests were running: T.Open;")]
     [InlineData("exit 0", "ended with code 0")]
     [InlineData("start T.Crashes; exit 134", "ended with code 134; these tests were running: T.Crashes;")]
     [InlineData("""end failed T.Bad ',"Messages":["first\nsecond"]'; finish; exit 1""", "failed: T.Bad: first\n")]
