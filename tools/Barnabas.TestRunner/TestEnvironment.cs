@@ -42,6 +42,9 @@ internal static class TestEnvironment
         else if (options.Level >= Level.Full)
         {
             SetDefault("BARNABAS_BUILD", "native");
+
+            // The tests of the packages can then reuse the output of the native compiler.
+            Set("BARNABAS_SYMBOLS", "1");
         }
 
         if (options.InstallsClients)

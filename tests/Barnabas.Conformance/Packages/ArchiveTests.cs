@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Barnabas.Conformance.Pages;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
@@ -26,6 +27,20 @@ public sealed class ArchiveTests : IDisposable
         Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"), unpacked =>
             Directory.Exists(Path.Join(unpacked, "data", "greetings-0"))
         );
+    }
+
+    [BrokerFact(Need.Linux, Need.NativeProgram)]
+    public void Symbols_archive_has_the_debug_information_of_the_packaged_program()
+    {
+        var folder = Archives.Unpack("linux-x64", _folder.Path);
+        Command
+            .Run("tar", ["-xzf", Checkout.At($"artifacts/packages/{Path.GetFileName(folder)}.symbols.tar.gz"), "-C", _folder.Path])
+            .Succeeded();
+        var buildId = Regex.Match(Describe("barnabas"), @"Build ID: \w+").Value;
+        Assert.NotEmpty(buildId);
+        Assert.Matches($@"(?s)\.debug_line.*{buildId}", Describe("barnabas.dbg"));
+
+        string Describe(string file) => Command.Run("readelf", ["--sections", "--notes", Path.Join(folder, file)]).Succeeded().Text;
     }
 
     [BrokerFact(Need.Linux, Need.NativeProgram)]

@@ -149,6 +149,13 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(ReadCalls()));
     }
 
+    [PeerTheory(Need.Linux), InlineData("", "false"), InlineData("1", "true")]
+    public void Launcher_builds_native_symbols_only_on_request(string variable, string property)
+    {
+        Run([new("BARNABAS_BUILD", "native"), new("BARNABAS_SYMBOLS", variable)], "checkout/barnabas", "version");
+        Assert.Contains($"-p:NativeDebugSymbols={property} ", Assert.Single(ReadCalls()));
+    }
+
     [PeerFact(Need.Linux)]
     public void Launcher_falls_back_to_one_managed_build_when_native_build_fails()
     {
