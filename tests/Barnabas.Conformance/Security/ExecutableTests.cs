@@ -2,7 +2,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
-/// <summary>Checks the hardening of the native executable in its ELF headers.</summary>
+/// <summary>Checks the size of the native executable, and its hardening in the ELF headers.</summary>
 public sealed class ExecutableTests
 {
     private const ushort SharedObject = 3;
@@ -10,6 +10,10 @@ public sealed class ExecutableTests
         RelroSegment = 0x6474e552;
     private const long FlagsTag = 30,
         BindNow = 8;
+
+    /// <summary>The size follows the number of types, mostly generic instantiations, which also determines the build time.</summary>
+    [PeerFact(Need.Linux, Need.NativeProgram)]
+    public void Executable_has_at_most_70_MB() => Assert.InRange(new FileInfo(Checkout.Program).Length, 1, 70_000_000);
 
     [PeerFact(Need.Linux, Need.NativeProgram)]
     public void Executable_is_position_independent_with_full_RELRO()
