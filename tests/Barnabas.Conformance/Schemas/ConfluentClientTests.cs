@@ -62,6 +62,7 @@ public sealed class ConfluentClientTests(RegistryFixture fixture) : IClassFixtur
     }
 
     [ProgramFact]
+    [Trait("Category", "Slow")]
     public async Task GUID_in_a_header_identifies_the_schema()
     {
         var record = CreateRecord(First, "tea");

@@ -14,6 +14,7 @@ public sealed class SlowCommitTests
     private static readonly RequestFault SlowCommit = new() { Delay = TimeSpan.FromMilliseconds(300) };
 
     [Theory, InlineData(0), InlineData(1)]
+    [Trait("Category", "Slow")]
     public async Task Capture_with_slow_commits_batches_database_transactions(int capturedRows)
     {
         var database = new ScriptedDatabase("a");

@@ -10,6 +10,7 @@ public sealed class JsonLimitTests
     [InlineData("{properties:{a:@}}", 2000)]
     [InlineData("{not:{required:[a],properties:{a:@}}}", 2000)]
     [InlineData("{anyOf:[@,@]}", 40)]
+    [Trait("Category", "Slow")]
     public void A_long_chain_is_too_complex_only_if_it_changes(string link, int length) =>
         RunOnSmallStack(() =>
         {

@@ -25,6 +25,7 @@ public sealed class DirectoryCrashTests
     internal static IReadOnlyCollection<string> Points => ScriptPoints.Value;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Crash_before_any_operation_loses_nothing()
     {
         CrashAtEveryOperation(isPowerLoss: false, seed: 1);
@@ -138,6 +139,7 @@ public sealed class DirectoryCrashTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Crash_during_a_move_leaves_the_complete_log_in_one_directory()
     {
         foreach (var isPowerLoss in new[] { false, true })

@@ -9,6 +9,7 @@ public sealed class BlackoutTests
     private const int Records = 4;
 
     [Theory, InlineData(1), InlineData(2), InlineData(3), InlineData(4)]
+    [Trait("Category", "Slow")]
     public void Record_on_any_disk_survives(int seed)
     {
         List<string> warnings = [];

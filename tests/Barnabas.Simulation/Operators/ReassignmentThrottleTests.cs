@@ -10,6 +10,7 @@ public sealed class ReassignmentThrottleTests
     private const int BytesPerSecond = 500;
 
     [Theory, InlineData("leader"), InlineData("follower")]
+    [Trait("Category", "Slow")]
     public void Throttle_on_either_side_limits_a_reassignment_to_the_configured_rate(string side)
     {
         Check.OnFailure = _ => { };

@@ -6,6 +6,7 @@ namespace Barnabas.Simulation.Peers;
 public sealed class PeerConnectionSimulationTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_call_completes_once_with_its_own_response_or_an_error()
     {
         var seen = new Dictionary<PeerFailure, int>();

@@ -264,6 +264,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Code_generator_is_built_for_the_host_when_cross_publishing()
     {
         // A RID-agnostic project does not inherit the runtime identifier of the project that references it. Otherwise the compiler could

@@ -72,6 +72,7 @@ public sealed class StoredFormTests
     }
 
     [Theory, InlineData(1), InlineData(2), InlineData(8), InlineData(256)]
+    [Trait("Category", "Slow")]
     public void Values_of_every_length_are_restored_after_compression(int alphabet)
     {
         var random = new Random(alphabet);

@@ -23,6 +23,7 @@ public sealed class BenchTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Interrupted_bench_deletes_its_topic()
     {
         var result = await shell.RunAsync(

@@ -88,6 +88,7 @@ public sealed class CertCommandTests(CommandShell shell)
     [InlineData("cert user ../alice", "'../alice' is not a valid user and file name")]
     [InlineData("user add alice --save f --password-file p", "--save generates a password, so it cannot be combined with --password-file")]
     [InlineData("user add al\\\"ice --save f", "write the file yourself")]
+    [Trait("Category", "Slow")]
     public async Task Invalid_arguments_are_rejected_before_files_are_created(string arguments, string reason)
     {
         var result = await shell.RunAsync($"mkdir -p none; cd none; barnabas {arguments} || ls; cd ..; rmdir none");

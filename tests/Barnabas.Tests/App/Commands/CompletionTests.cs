@@ -61,6 +61,7 @@ public sealed class CompletionTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Each_shell_has_a_script_and_completion_works_without_a_broker()
     {
         var result = await shell.RunAsync(

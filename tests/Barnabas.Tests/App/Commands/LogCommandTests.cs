@@ -43,6 +43,7 @@ public sealed class LogCommandTests(CommandShell shell)
     [InlineData("verify /dev", "/dev contains no log and is not a data directory")]
     [InlineData("verify \"$DATA\"", "stop the broker first, or check a copy")]
     [InlineData("dump x -o xml", "-o xml: expected jsonl")]
+    [Trait("Category", "Slow")]
     public async Task Invalid_log_command_fails_with_a_one_line_error(string words, string message)
     {
         var (code, output, errors) = await shell.RunAsync($"DATA={shell.Broker.DataDirectory}; barnabas log {words}");

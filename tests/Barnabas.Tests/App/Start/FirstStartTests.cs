@@ -29,6 +29,7 @@ public sealed class FirstStartTests : IDisposable
     [InlineData($"{Servers}=127.0.0.2:9093,127.0.0.3:9093", "lists several hosts")]
     [InlineData("KAFKA_LOGS_DIRS=volume", "name it in log.dirs")]
     [InlineData("KAFKA_DATA_DIR=volume", "name it in log.dirs")]
+    [Trait("Category", "Slow")]
     public void Input_with_peers_or_another_directory_creates_no_cluster(string variables, string message) =>
         AssertRejected(variables, message);
 

@@ -39,6 +39,7 @@ public sealed class StopSignalTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task SIGHUP_is_ignored_under_nohup()
     {
         using var process = Run("nohup", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Data);

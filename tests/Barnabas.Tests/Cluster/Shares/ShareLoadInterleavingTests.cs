@@ -31,6 +31,7 @@ public sealed class ShareLoadInterleavingTests
     [Theory]
     [InlineData(Initial.NoStartOffset), InlineData(Initial.Initialized)]
     [InlineData(Initial.ValidProgress), InlineData(Initial.LostProgress)]
+    [Trait("Category", "Slow")]
     public void Records_that_replaced_lost_records_are_delivered(Initial initial) =>
         Assert.All(FindFailures(initial, hasLoss: true).Take(1), Assert.Fail);
 

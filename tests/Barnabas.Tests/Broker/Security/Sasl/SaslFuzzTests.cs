@@ -54,6 +54,7 @@ public sealed class SaslFuzzTests
 
     /// <summary>The claims are mutated before signing, so every token has a valid signature.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void Token_with_mutated_claims_is_rejected_or_has_a_principal()
     {
         const string Marks = "\"{}[]:,.-0eE\\ ";

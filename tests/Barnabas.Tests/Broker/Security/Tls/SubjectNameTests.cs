@@ -30,6 +30,7 @@ public sealed class SubjectNameTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Malformed_subject_throws_only_AsnContentException()
     {
         var fuzzer = new InputFuzzer();
