@@ -6,10 +6,6 @@ namespace Barnabas.Schemas.Protobuf;
 /// </summary>
 internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descriptorFile, bool allowsUndefined)
 {
-    // The extensions whose names an inner scope hides, as the package io.confluent hides confluent. They keep their spelling, because
-    // clients may look for an option by its name.
-    private readonly HashSet<ProtoField> _hidden = [];
-
     // Lists, packed values and extension ranges repeat long names without repeating them in the input.
     private int _encodedLength;
     private int _decodedLength;
@@ -24,7 +20,6 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
 
     public void Canonicalize(ProtoNode node)
     {
-        _hidden.Clear();
         if (node.EncodedOptions.IsEmpty)
         {
             if (allowsUndefined && node.Options.Count > 0)
@@ -98,24 +93,24 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         if (option.IsExtension)
         {
             // Inside a value, the syntax has no leading dot for a fully qualified name.
-            var extension = (depth > 1 ? FindExtension("." + option.Name) : null) ?? FindExtension(option.Name);
-            if (extension is null && (extension = FindExtension("." + option.Name)) is not null)
-            {
-                _hidden.Add(extension);
-            }
-
-            return extension;
+            var (absolute, relative) = (FindExtension(node, type, "." + option.Name), FindExtension(node, type, option.Name));
+            return depth > 1 ? absolute ?? relative : relative ?? absolute;
         }
 
         var member = type.Members.GetValueOrDefault(option.Name);
         member = member is ProtoMessage ? type.Members.GetValueOrDefault(option.Name.ToLowerInvariant()) : member;
         return member is ProtoField { Extendee: null } field ? field : null;
-
-        ProtoField? FindExtension(string name) =>
-            symbols.Find(name, node, isType: false) is ProtoField found && symbols.FindExtension(type, found.Number) == found
-                ? found
-                : null;
     }
+
+    private ProtoField? FindExtension(ProtoNode node, ProtoMessage type, string name) =>
+        symbols.Find(name, node, isType: false) is ProtoField found && symbols.FindExtension(type, found.Number) == found ? found : null;
+
+    // An inner scope can hide a name, as the package io.confluent hides confluent, and protoc then needs a leading dot. Confluent's
+    // clients look for their own options by name, so those get the dot only if the name means another option.
+    private bool NeedsLeadingDot(ProtoNode node, ProtoField extension) =>
+        FindExtension(node, extension.Extendee!, extension.FullName) is { } found
+            ? found != extension
+            : !extension.FullName.StartsWith("confluent.", StringComparison.Ordinal);
 
     private byte[] Encode(ProtoNode node, ProtoMessage type, List<ProtoOption> options, int depth)
     {
@@ -179,9 +174,7 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         {
             { Extendee: null, Kind: FieldKind.Group } => field.Type!.Name,
             { Extendee: null } => field.Name,
-            _ => depth > 1 || _hidden.Contains(field) || symbols.Find(field.FullName, node, isType: false) == field
-                ? field.FullName
-                : "." + field.FullName,
+            _ => depth == 1 && NeedsLeadingDot(node, field) ? "." + field.FullName : field.FullName,
         };
         var option = new ProtoOption(name, field.Extendee is not null, new(""));
         WireFormat.Require(field.IsPackable || values.All(value => value.Type is WireType.Bytes or WireType.StartGroup));

@@ -93,9 +93,12 @@ internal static class ProtoSamples
     public static void AssertStable(ProtobufSchema schema)
     {
         var (again, normalized) = (Parse(schema.Text), Parse(schema.NormalizedText));
-        Assert.Equal((schema.Text, schema.NormalizedText, schema.SerializedText), (again.Text, again.NormalizedText, again.SerializedText));
+        Assert.Equal(schema.Text, again.Text);
+        Assert.Equal(schema.NormalizedText, again.NormalizedText);
+        Assert.Equal(schema.SerializedText, again.SerializedText);
         var described = Parse(schema.SerializedText);
-        Assert.Equal((schema.CompactText, schema.NormalizedText), (described.CompactText, described.NormalizedText));
+        Assert.Equal(schema.CompactText, described.CompactText);
+        Assert.Equal(schema.NormalizedText, described.NormalizedText);
         Assert.Equal(described.Text, Parse(described.SerializedText).Text);
         Assert.Equal(ListMessages(schema), ListMessages(described));
         Assert.Equal(schema.NormalizedText, normalized.NormalizedText);
