@@ -102,25 +102,21 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
     {
         lock (_lock)
         {
-            // A test's own output can precede a message on its line.
-            var start = line.IndexOf("{\"$type\":", StringComparison.Ordinal);
-            if (start != 0)
+            if (!line.StartsWith("{\"$type\":", StringComparison.Ordinal))
             {
-                _log.Add(start < 0 ? line : line[..start]);
+                _log.Add(line);
+                return;
             }
 
-            if (start >= 0)
+            try
             {
-                try
-                {
-                    using var message = JsonDocument.Parse(line.AsMemory(start));
-                    OnMessage(message.RootElement);
-                }
-                catch (Exception error) when (error is JsonException or InvalidOperationException)
-                {
-                    _log.Add(line);
-                    report.Fail($"{project.Name}: a message of the test run is malformed; see {LogPath}");
-                }
+                using var message = JsonDocument.Parse(line);
+                OnMessage(message.RootElement);
+            }
+            catch (Exception error) when (error is JsonException or InvalidOperationException)
+            {
+                _log.Add(line);
+                report.Fail($"{project.Name}: a message of the test run is malformed; see {LogPath}");
             }
         }
     }
@@ -159,7 +155,9 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
                 _isComplete = true;
                 break;
             case var _ when type is "test-failed" or "error" || type.EndsWith("-cleanup-failure", StringComparison.Ordinal):
-                End(Outcome.Failed, GetAll(message, "Messages").FirstOrDefault()?.Split('\n')[0]);
+                // The summary must suffice to replay a random test, because CI may keep only the end of the output.
+                var reason = GetAll(message, "Messages").FirstOrDefault()?.Split('\n')[0];
+                End(Outcome.Failed, Seed().Match(Get("Output")) is { Success: true } seed ? $"{seed.Value}: {reason}" : reason);
                 break;
         }
     }
@@ -169,4 +167,7 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
 
     [GeneratedRegex("^flaky: .*", RegexOptions.Multiline)]
     private static partial Regex Retry();
+
+    [GeneratedRegex("BARNABAS_SEED=[0-9]+")]
+    private static partial Regex Seed();
 }

@@ -69,6 +69,7 @@ public sealed class TestRunnerTests : IDisposable
     [InlineData("exit 0", "ended with code 0")]
     [InlineData("start T.Crashes; exit 134", "ended with code 134; these tests were running: T.Crashes;")]
     [InlineData("""end failed T.Bad ',"Messages":["first\nsecond"]'; finish; exit 1""", "failed: T.Bad: first\n")]
+    [InlineData("""end failed T.Bad ',"Messages":["a"],"Output":"BARNABAS_SEED=7\n"'; finish; exit 1""", "T.Bad: BARNABAS_SEED=7: a\n")]
     [InlineData("""echo '{"$type":"test-class-cleanup-failure","Messages":["leak"]}'; finish; exit 1""", "cleanup-failure: leak\n")]
     public void Failure_of_one_project_fails_the_run(string failure, string message)
     {
@@ -142,7 +143,7 @@ public sealed class TestRunnerTests : IDisposable
             end passed Quick.A ',"ExecutionTime":0.5'
             end passed Middle.A ',"ExecutionTime":3,"Output":"flaky: the browser started late\n"'
             end passed 'Slow.A(x: 1.5)' ',"ExecutionTime":2'
-            printf 'output without a line break'
+            echo 'output of a test' >&2
             end passed Slow.B ',"ExecutionTime":2'
             finish
             """
