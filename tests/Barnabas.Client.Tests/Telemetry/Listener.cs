@@ -15,10 +15,13 @@ internal sealed class Listener : IDisposable
         _spans = new ActivityListener
         {
             ShouldListenTo = source => source.Name == "Barnabas.Client",
-            Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllDataAndRecorded,
+
+            // A listener applies to the whole process, and a span would add a header to the records of other tests.
+            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
+                IsOwn(span.Name) ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
             ActivityStopped = span =>
             {
-                if (span.DisplayName.EndsWith(" " + topic, StringComparison.Ordinal))
+                if (IsOwn(span.DisplayName))
                 {
                     Spans.Enqueue(span);
                 }
@@ -35,6 +38,8 @@ internal sealed class Listener : IDisposable
         _meters.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Add(instrument, value, tags));
         _meters.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Add(instrument, value, tags));
         _meters.Start();
+
+        bool IsOwn(string spanName) => spanName.EndsWith(" " + topic, StringComparison.Ordinal);
 
         void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
         {
