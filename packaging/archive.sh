@@ -32,7 +32,7 @@ trap 'rm -rf "${folder%/*}"' EXIT
 rm -rf "${folder%/*}" artifacts/packages/barnabas-*-"$platform"{,.symbols}.tar.gz
 mkdir -p "$folder"
 publish() {
-  dotnet publish src/Barnabas.App -c Release -r "$platform" "${options[@]}" "$@" -v q --nologo -clp:ErrorsOnly >&2 ||
+  tools/dotnet-build publish src/Barnabas.App -c Release -r "$platform" "${options[@]}" "$@" -v q --nologo -clp:ErrorsOnly >&2 ||
     fail "the build for $platform failed; see the compiler output above"
 }
 

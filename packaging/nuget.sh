@@ -6,7 +6,7 @@ packages=artifacts/packages
 
 pack() {
   echo "package: packing $*" >&2
-  dotnet pack "$@" -c Release -o $packages -v q --nologo -clp:ErrorsOnly >&2
+  tools/dotnet-build pack "$@" -c Release -o $packages -v q --nologo -clp:ErrorsOnly >&2
 }
 
 # A tool package includes everything in its publish directory, so remove stale files.

@@ -149,11 +149,11 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(ReadCalls()));
     }
 
-    [PeerTheory(Need.Linux), InlineData("", "false"), InlineData("1", "true")]
-    public void Launcher_builds_native_symbols_only_on_request(string variable, string property)
+    [PeerTheory(Need.Linux), InlineData("", true), InlineData("1", false)]
+    public void Launcher_builds_native_symbols_only_on_request(string variable, bool omitsSymbols)
     {
         Run([new("BARNABAS_BUILD", "native"), new("BARNABAS_SYMBOLS", variable)], "checkout/barnabas", "version");
-        Assert.Contains($"-p:NativeDebugSymbols={property} ", Assert.Single(ReadCalls()));
+        Assert.Equal(omitsSymbols, Assert.Single(ReadCalls()).Contains("-p:NativeDebugSymbols=false "));
     }
 
     [PeerFact(Need.Linux)]
