@@ -65,6 +65,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public void Leadership_moves_well_before_the_session_of_a_crashed_broker_expires(bool isBetweenFetches)
     {
         var elapsedMs = Enumerable

@@ -7,6 +7,7 @@ namespace Barnabas.Tests.Conventions;
 /// <summary>
 /// Checks which APIs may be used where. The checks use the syntax tree, so strings and comments may mention banned names.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class BannedTests
 {
     private const string Broker = "src/Barnabas.Broker";

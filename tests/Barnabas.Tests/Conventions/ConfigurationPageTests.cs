@@ -36,6 +36,7 @@ public sealed class ConfigurationPageTests
         GeneratedPage.AssertUpToDate("docs/reference/configuration.md", ConfigurationPage.Render([.. ProvenKeys(), .. Unproven]));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void ConfigKey_attributes_name_existing_keys()
     {
         var unknown = ProvenKeys().Where(name => ConfigurationPage.Tables.All(table => table.Find(name) is null));
@@ -43,6 +44,7 @@ public sealed class ConfigurationPageTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_key_that_the_broker_reads_is_documented_as_working()
     {
         var read =

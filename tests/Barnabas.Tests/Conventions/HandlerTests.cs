@@ -7,6 +7,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Barnabas.Tests.Conventions;
 
 /// <summary>Checks that each API has one handler, in a file of the same name, and that every handler is registered.</summary>
+[Trait("Category", "Slow")]
 public sealed class HandlerTests
 {
     // A generic handler serves several APIs, whose registration the page of APIs shows.

@@ -119,6 +119,7 @@ public sealed class LayeringTests
     ];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Folders_import_only_lower_folders()
     {
         static int GetLevel(string project, string folder)
@@ -151,6 +152,7 @@ public sealed class LayeringTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void The_partition_core_names_no_feature()
     {
         string[] core =
@@ -235,6 +237,7 @@ public sealed class LayeringTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Independent_namespaces_do_not_reference_each_other()
     {
         var findings =
@@ -250,6 +253,7 @@ public sealed class LayeringTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Namespaces_equal_their_folders()
     {
         var findings =

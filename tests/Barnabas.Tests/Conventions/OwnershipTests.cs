@@ -6,6 +6,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Barnabas.Tests.Conventions;
 
 /// <summary>Checks that every class with mutable fields documents which loop or thread may use it.</summary>
+[Trait("Category", "Slow")]
 public sealed class OwnershipTests
 {
     private static readonly string[] Folders = ["src/Barnabas.Log", "src/Barnabas.Cluster", "src/Barnabas.Broker/Network"];

@@ -5,6 +5,7 @@ namespace Barnabas.Tests.Conventions;
 /// <summary>
 /// Checks that records are read through <c>PartitionReader</c>, so that no feature takes the local log for the whole log.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class PartitionReadTests
 {
     /// <summary>The files that may read the local log directly, each for a reason.</summary>

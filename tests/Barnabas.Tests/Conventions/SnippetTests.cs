@@ -5,6 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Barnabas.Tests.Conventions;
 
 /// <summary>Checks that tests run the code blocks that users copy from the documentation.</summary>
+[Trait("Category", "Slow")]
 public sealed class SnippetTests
 {
     /// <summary>The blocks that no test runs completely, each identified by its page and by text that it contains.</summary>

@@ -10,7 +10,7 @@ internal sealed record SourceFile(string Path, string Text)
 {
     private CompilationUnitSyntax? tree;
 
-    /// <summary>The syntax tree of a C# file, parsed on first use.</summary>
+    /// <summary>The syntax tree of a C# file, parsed on first use. Parsing is slow, so the tests that use it are marked as slow.</summary>
     public CompilationUnitSyntax Tree => tree ??= CSharpSyntaxTree.ParseText(Text, Sources.Parsing).GetCompilationUnitRoot();
 
     /// <summary>The number of lines.</summary>
@@ -72,9 +72,7 @@ internal static class Sources
                         System.Text.Encoding.UTF8.GetString(bytes)
                     );
             });
-        var read = files.OfType<SourceFile>().OrderBy(file => file.Path, StringComparer.Ordinal).ToArray();
-        _ = read.AsParallel().Where(file => file.Path.EndsWith(".cs", StringComparison.Ordinal)).Select(file => file.Tree).ToArray();
-        return read;
+        return [.. files.OfType<SourceFile>().OrderBy(file => file.Path, StringComparer.Ordinal)];
     }
 
     private static IEnumerable<string> Walk(string folder)

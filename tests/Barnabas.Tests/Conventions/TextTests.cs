@@ -53,6 +53,7 @@ public sealed class TextTests
 
     /// <summary>Raw string literals are exempt, because a line break would change their value.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void Code_lines_have_at_most_140_columns()
     {
         var findings =
@@ -68,6 +69,7 @@ public sealed class TextTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void No_statement_chains_three_conditional_operators()
     {
         var findings =

@@ -8,6 +8,7 @@ using static Barnabas.Tests.Registry.TestRegistry;
 
 namespace Barnabas.Tests.Registry;
 
+[Trait("Category", "Slow")]
 public sealed class ClusterTests : IAsyncLifetime
 {
     private readonly TestRegistry[] _registries = new TestRegistry[3];
@@ -72,7 +73,6 @@ public sealed class ClusterTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("barnabas.registry.timeout.ms")]
-    [Trait("Category", "Slow")]
     public async Task Outage_serves_known_IDs_and_never_reports_a_missing_schema()
     {
         var (registry, faults) = await SelectFollowerAsync();
@@ -87,7 +87,6 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task Lost_response_repeats_neither_a_registration_nor_a_deletion()
     {
         var (registry, faults) = await SelectFollowerAsync();
