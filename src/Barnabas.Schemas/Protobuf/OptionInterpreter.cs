@@ -92,25 +92,21 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
     {
         if (option.IsExtension)
         {
-            // Inside a value, the syntax has no leading dot for a fully qualified name.
-            var (absolute, relative) = (FindExtension(node, type, "." + option.Name), FindExtension(node, type, option.Name));
+            // Inside a value, the syntax has no leading dot for a fully qualified name. Elsewhere, Confluent's registry accepts such a
+            // name without the dot even if an inner scope hides it, as the package io.confluent hides confluent.
+            var (absolute, relative) = (FindExtension("." + option.Name), FindExtension(option.Name));
             return depth > 1 ? absolute ?? relative : relative ?? absolute;
         }
 
         var member = type.Members.GetValueOrDefault(option.Name);
         member = member is ProtoMessage ? type.Members.GetValueOrDefault(option.Name.ToLowerInvariant()) : member;
         return member is ProtoField { Extendee: null } field ? field : null;
+
+        ProtoField? FindExtension(string name) =>
+            symbols.Find(name, node, isType: false) is ProtoField found && symbols.FindExtension(type, found.Number) == found
+                ? found
+                : null;
     }
-
-    private ProtoField? FindExtension(ProtoNode node, ProtoMessage type, string name) =>
-        symbols.Find(name, node, isType: false) is ProtoField found && symbols.FindExtension(type, found.Number) == found ? found : null;
-
-    // An inner scope can hide a name, as the package io.confluent hides confluent, and protoc then needs a leading dot. Confluent's
-    // clients look for their own options by name, so those get the dot only if the name means another option.
-    private bool NeedsLeadingDot(ProtoNode node, ProtoField extension) =>
-        FindExtension(node, extension.Extendee!, extension.FullName) is { } found
-            ? found != extension
-            : !extension.FullName.StartsWith("confluent.", StringComparison.Ordinal);
 
     private byte[] Encode(ProtoNode node, ProtoMessage type, List<ProtoOption> options, int depth)
     {
@@ -174,7 +170,7 @@ internal sealed class OptionInterpreter(SymbolTable symbols, ProtoFile descripto
         {
             { Extendee: null, Kind: FieldKind.Group } => field.Type!.Name,
             { Extendee: null } => field.Name,
-            _ => depth == 1 && NeedsLeadingDot(node, field) ? "." + field.FullName : field.FullName,
+            _ => depth > 1 || symbols.Find(field.FullName, node, isType: false) == field ? field.FullName : "." + field.FullName,
         };
         var option = new ProtoOption(name, field.Extendee is not null, new(""));
         WireFormat.Require(field.IsPackable || values.All(value => value.Type is WireType.Bytes or WireType.StartGroup));

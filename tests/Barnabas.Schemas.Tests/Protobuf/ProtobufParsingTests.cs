@@ -32,13 +32,8 @@ public sealed class ProtobufParsingTests
     [InlineData("message M { optional M weight = 1 [(weight) = 1]; }", "(.weight)")]
     [InlineData("message M { optional M weight = 1 [(.weight) = 1]; }", "(.weight)")]
     [InlineData("message M { optional M a = 1 [(.weight) = 1]; }", "(weight)")]
-    [InlineData("package io.confluent; message M { optional M a = 1 [(confluent.field_meta).doc = 'd']; }", "(confluent.field_meta)")]
-    [InlineData("package io.confluent; message M { optional M a = 1 [(.confluent.field_meta).doc = 'd']; }", "(confluent.field_meta)")]
-    [InlineData(
-        "package io.confluent; extend google.protobuf.FieldOptions { optional M field_meta = 5001; }"
-            + " message M { optional M a = 1 [(.confluent.field_meta).doc = 'd']; }",
-        "(.confluent.field_meta)"
-    )]
+    [InlineData("package io.confluent; message M { optional M a = 1 [(confluent.field_meta).doc = 'd']; }", "(.confluent.field_meta)")]
+    [InlineData("package io.confluent; message M { optional M a = 1 [(.confluent.field_meta).doc = 'd']; }", "(.confluent.field_meta)")]
     public void An_option_whose_name_an_inner_scope_hides_has_one_spelling(string body, string expected)
     {
         const string Weight = "extend google.protobuf.FieldOptions { optional int32 weight = 5000; }";

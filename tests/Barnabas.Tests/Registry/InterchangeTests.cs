@@ -167,7 +167,7 @@ public sealed class InterchangeTests : SchemaCommandNode
 
     [Theory]
     [InlineData("message M { M a = 1 [(confluent.field_meta).tags = ['PII', 'B']]; }", """{ tags: ["PII", "B"] }""")]
-    [InlineData("package io.confluent.a; message M { M a = 1 [(confluent.field_meta).doc = 'd']; }", "[(confluent.field_meta) = {")]
+    [InlineData("package io.confluent.a; message M { M a = 1 [(confluent.field_meta).doc = 'd']; }", "[(.confluent.field_meta) = {")]
     [InlineData("message M { M a = 1 [(a.b).c=-1,deprecated=true,(d)=[X]]; }", "[deprecated = true, (a.b).c = -1, (d) = [X]]")]
     [InlineData("option unknown = { a:'b' /* c */ d {} };", """option unknown = { a: "b" d { } };""")]
     [InlineData("message M {} service S { rpc A(M) returns (M) { option (http).get = '/'; } }", """option (http).get = "/";""")]
