@@ -83,7 +83,7 @@ test('search finds the types and error codes of the API reference', needsApi, as
   assert.ok((await search('UNKNOWN_TOPIC_OR_PARTITION')).includes('/api/Barnabas.Base.ErrorCode.html'));
 });
 
-test('every diagram is drawn', async () => {
+test('every diagram is drawn, and its labels do not overlap', async () => {
   const pages = list('artifacts/site', '.html')
     .map((path) => ({ path, count: readFileSync(at(`artifacts/site/${path}`), 'utf8').split('"lang-mermaid"').length - 1 }))
     .filter(({ count }) => count > 0);
@@ -92,6 +92,12 @@ test('every diagram is drawn', async () => {
     await page.goto(`${url}/${path}`);
     await page.locator('pre.mermaid > svg[aria-roledescription]').nth(count - 1).waitFor();
     assert.equal(await page.locator('pre.mermaid svg[aria-roledescription="error"]').count(), 0, path);
+    const labels = await page.locator('pre.mermaid :is(span.edgeLabel, span.nodeLabel, .messageText)').evaluateAll((elements) =>
+      elements.map((element) => ({ text: element.textContent, ...element.getBoundingClientRect().toJSON() })).filter(({ text }) => text));
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    for (const [i, label] of labels.entries()) {
+      failures.push(...labels.slice(0, i).filter((other) => overlap(label, other)).map(({ text }) => `${path}: ${text}, ${label.text}`));
+    }
   }
 });
 

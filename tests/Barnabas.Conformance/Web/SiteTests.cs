@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Web;
@@ -14,6 +16,16 @@ public sealed class SiteTests
     {
         var result = Command.Run("node", ["--test-reporter=spec", Checkout.At("tests/Browser/site.test.js")], limit: Limit);
         Assert.True(result.ExitCode == 0, result.Text + result.Errors);
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Busy_port_is_reported_before_the_build()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var port = ((IPEndPoint)listener.LocalEndpoint).Port;
+        var result = Command.Run(Checkout.At("docs/build"), ["--serve", "--port", $"{port}"]);
+        Assert.Equal((1, $"docs/build: port {port} is in use; choose another one with --port\n"), (result.ExitCode, result.Errors));
     }
 
     [PeerFact(Need.LongRun, Need.Linux)]
