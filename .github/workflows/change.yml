@@ -12,6 +12,7 @@ jobs:
         with:
           global-json-file: global.json
       - run: ./test
+      - run: ./test --only tests --filter Conventions
   build:
     strategy:
       fail-fast: false

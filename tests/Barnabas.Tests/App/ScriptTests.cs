@@ -149,11 +149,15 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(ReadCalls()));
     }
 
-    [PeerTheory(Need.Linux), InlineData("", true), InlineData("1", false)]
-    public void Launcher_builds_native_symbols_only_on_request(string variable, bool omitsSymbols)
+    [PeerFact(Need.Linux)]
+    public void Launcher_builds_native_symbols_only_on_request_and_then_keeps_that_program()
     {
-        Run([new("BARNABAS_BUILD", "native"), new("BARNABAS_SYMBOLS", variable)], "checkout/barnabas", "version");
-        Assert.Equal(omitsSymbols, Assert.Single(ReadCalls()).Contains("-p:NativeDebugSymbols=false "));
+        foreach (var symbols in new[] { "", "", "1", "1", "" })
+        {
+            Run([new("BARNABAS_BUILD", "native"), new("BARNABAS_SYMBOLS", symbols)], "checkout/barnabas", "version");
+        }
+
+        Assert.Equal([true, false], ReadCalls().Select(call => call.Contains("-p:NativeDebugSymbols=false ")));
     }
 
     [PeerFact(Need.Linux)]
