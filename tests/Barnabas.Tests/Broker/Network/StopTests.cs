@@ -158,8 +158,14 @@ public sealed class StopTests
         }
     }
 
+    // The JIT compiler loads assemblies in the background at any time, and the runtime keeps them open.
     private static string[] Descriptors() =>
-        [.. new DirectoryInfo("/proc/self/fd").GetFiles().Select(file => $"{file.Name} {file.LinkTarget}")];
+        [
+            .. new DirectoryInfo("/proc/self/fd")
+                .GetFiles()
+                .Select(file => $"{file.Name} {file.LinkTarget}")
+                .Where(descriptor => !descriptor.EndsWith(".dll", StringComparison.Ordinal)),
+        ];
 
     private sealed class CompleteWhenCancelled : ICancelListener
     {
