@@ -14,12 +14,12 @@ public sealed class OrderLedger
     public ConcurrentQueue<Order> Handled { get; } = new();
 
     /// <summary>Waits until all acknowledged orders are handled, or until no order has been handled for 30 seconds.</summary>
-    public async Task WaitUntilHandledAsync(CancellationToken cancel)
+    public async Task WaitUntilHandledAsync(CancellationToken cancellationToken)
     {
         for (var idlePolls = 0; idlePolls < 600 && Acknowledged.Except(Handled).Any(); )
         {
             var before = Handled.Count;
-            await Task.Delay(50, cancel);
+            await Task.Delay(50, cancellationToken);
             idlePolls = Handled.Count == before ? idlePolls + 1 : 0;
         }
     }

@@ -39,13 +39,13 @@ async Task RunAsync(LocalCluster cluster, CancellationToken stop)
     await RunStepAsync("Starting three nodes", cluster.StartAsync, stop);
     await RunStepAsync(
         "1. Keyed orders are handled concurrently and in order",
-        cancel => KeyedOrders.RunAsync(servers, ledger, cancel),
+        token => KeyedOrders.RunAsync(servers, ledger, token),
         stop
     );
-    await RunStepAsync("2. A delayed message cancels an unpaid order", cancel => DelayedCancellation.RunAsync(servers, cancel), stop);
-    await RunStepAsync("3. A half message follows a local transaction", cancel => HalfMessages.RunAsync(servers, cancel), stop);
-    await RunStepAsync("4. A share group is a work queue", cancel => WorkQueue.RunAsync(servers, cancel), stop);
-    await RunStepAsync("5. A node is killed while orders flow", cancel => NodeFailure.RunAsync(cluster, ledger, cancel), stop);
+    await RunStepAsync("2. A delayed message cancels an unpaid order", token => DelayedCancellation.RunAsync(servers, token), stop);
+    await RunStepAsync("3. A half message follows a local transaction", token => HalfMessages.RunAsync(servers, token), stop);
+    await RunStepAsync("4. A share group is a work queue", token => WorkQueue.RunAsync(servers, token), stop);
+    await RunStepAsync("5. A node is killed while orders flow", token => NodeFailure.RunAsync(cluster, ledger, token), stop);
     hasPassed = true;
     Narrator.Heading("PASSED: no acknowledged order was lost, and each customer's orders stayed in order.");
     if (args is not ["--exit"])

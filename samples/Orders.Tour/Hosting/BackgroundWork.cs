@@ -6,15 +6,15 @@ internal static class BackgroundWork
     public static async Task RunDuringAsync(
         Func<CancellationToken, Task> work,
         Func<CancellationToken, Task> during,
-        CancellationToken cancel
+        CancellationToken cancellationToken
     )
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] tasks = [work(stop.Token), during(stop.Token)];
         var first = await Task.WhenAny(tasks);
         await stop.CancelAsync();
         await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cancel.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         await first;
     }
 }

@@ -42,7 +42,7 @@ internal sealed class LocalCluster : IDisposable
     private string ConsoleAddress => $"127.0.0.1:{_firstPort + PortCount - 1}";
 
     /// <summary>Starts all nodes, and returns when they are ready.</summary>
-    public async Task StartAsync(CancellationToken cancel)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
         var voters = NodeIds.Select(id => $"{id}@127.0.0.1:{GetClientPort(id) + 1}");
         var settings = $"""
@@ -59,10 +59,10 @@ internal sealed class LocalCluster : IDisposable
             log.retention.ms=3600000
             log.roll.ms=600000
             """;
-        await File.WriteAllTextAsync(Path.Join(_folder, "cluster.properties"), settings, cancel);
+        await File.WriteAllTextAsync(Path.Join(_folder, "cluster.properties"), settings, cancellationToken);
 
         // The nodes wait for each other, so the first failure must end the wait.
-        await foreach (var start in Task.WhenEach(NodeIds.Select(id => StartNodeAsync(id, cancel))))
+        await foreach (var start in Task.WhenEach(NodeIds.Select(id => StartNodeAsync(id, cancellationToken))))
         {
             await start;
         }
@@ -72,7 +72,7 @@ internal sealed class LocalCluster : IDisposable
     }
 
     /// <summary>Starts or restarts a node, and returns when it is ready.</summary>
-    public async Task StartNodeAsync(int id, CancellationToken cancel)
+    public async Task StartNodeAsync(int id, CancellationToken cancellationToken)
     {
         var process = Launch(id);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -81,7 +81,7 @@ internal sealed class LocalCluster : IDisposable
         process.ErrorDataReceived += OnLine;
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
-        await Task.WhenAny(ready.Task, ForgetOnExitAsync(id, process)).WaitAsync(cancel);
+        await Task.WhenAny(ready.Task, ForgetOnExitAsync(id, process)).WaitAsync(cancellationToken);
         if (!ready.Task.IsCompleted)
         {
             throw new TourException($"node {id} exited with code {process.ExitCode} before it was ready.\n{string.Join('\n', lastLines)}");

@@ -13,11 +13,11 @@ internal static class HalfMessages
     private const string CheckTopic = "payments.checks";
     private const string Target = "payments";
 
-    public static async Task RunAsync(string servers, CancellationToken cancel)
+    public static async Task RunAsync(string servers, CancellationToken cancellationToken)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = servers });
         var schedule = new ScheduleTopic(ScheduleTopic, Target) { CheckTopic = CheckTopic, CheckAfter = TimeSpan.FromSeconds(1) };
-        await admin.Schedules.CreateAsync(schedule, cancel);
+        await admin.Schedules.CreateAsync(schedule, cancellationToken);
 
         // This dictionary stands for a database table, in which each local transaction stores the ID of its half message.
         var outcomes = new ConcurrentDictionary<string, LocalTransactionOutcome>();
@@ -38,9 +38,9 @@ internal static class HalfMessages
         await BackgroundWork.RunDuringAsync(
             work: CheckAsync,
             during: token => DelayedCancellation.WaitUntilReleasedAsync(admin, ScheduleTopic, token),
-            cancel
+            cancellationToken
         );
-        var payments = await TopicReader.ReadAllAsync(servers, Target, cancel);
+        var payments = await TopicReader.ReadAllAsync(servers, Target, cancellationToken);
         TourException.ThrowIfDifferent("the paid orders", [3, 5], payments.Select(order => order.Number));
         Narrator.Say($"The topic \"{Target}\" received orders 3 and 5, but not order 4.");
 
@@ -48,7 +48,7 @@ internal static class HalfMessages
             producer.SendWithLocalTransactionAsync(
                 new(ScheduleTopic, order.Customer, order),
                 (id, _) => Task.FromResult(transaction(id)),
-                cancel
+                cancellationToken
             );
 
         async Task CheckAsync(CancellationToken stop)

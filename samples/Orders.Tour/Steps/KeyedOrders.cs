@@ -9,24 +9,24 @@ internal static class KeyedOrders
 {
     public const string Topic = "orders";
 
-    public static async Task RunAsync(string servers, OrderLedger ledger, CancellationToken cancel)
+    public static async Task RunAsync(string servers, OrderLedger ledger, CancellationToken cancellationToken)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = servers });
-        await admin.Topics.CreateAsync(new NewTopic(Topic) { Partitions = 6, ReplicationFactor = 3 }, cancel);
+        await admin.Topics.CreateAsync(new NewTopic(Topic) { Partitions = 6, ReplicationFactor = 3 }, cancellationToken);
 
         Narrator.Say("Four customers place 16 orders. The customer is the key, and each of 16 handlers takes a random time.");
         await using var producer = new Producer<string, Order>(new ProducerOptions { BootstrapServers = servers }, values: Order.Serde);
         for (var number = 1; number <= 16; number++)
         {
             var order = Order.Create(number, customerCount: 4);
-            await producer.SendAsync(Topic, order.Customer, order, cancel);
+            await producer.SendAsync(Topic, order.Customer, order, cancellationToken);
             ledger.Acknowledged.Enqueue(order);
         }
 
         await BackgroundWork.RunDuringAsync(
             work: stop => BillAsync(servers, ledger.Handled.Enqueue, stop),
             during: ledger.WaitUntilHandledAsync,
-            cancel
+            cancellationToken
         );
         Narrator.Say($"The handlers finished in this sequence: {string.Join(' ', ledger.Handled.Select(order => order.Number))}");
         ledger.VerifyHandled();
@@ -37,7 +37,7 @@ internal static class KeyedOrders
     }
 
     /// <summary>Handles orders as a member of the consumer group "billing" until it is canceled.</summary>
-    public static async Task BillAsync(string servers, Action<Order> onBilled, CancellationToken cancel)
+    public static async Task BillAsync(string servers, Action<Order> onBilled, CancellationToken cancellationToken)
     {
         var options = new ConsumerOptions
         {
@@ -55,7 +55,7 @@ internal static class KeyedOrders
                 onBilled(record.Value);
             },
             concurrency: 16,
-            cancel
+            cancellationToken
         );
     }
 }

@@ -6,15 +6,15 @@ namespace Orders.Tour.Steps;
 /// <summary>Keeps the shop running, so that the web console has records, rates and groups to show.</summary>
 internal static class LiveTraffic
 {
-    public static Task RunAsync(string servers, int firstNumber, CancellationToken cancel) =>
+    public static Task RunAsync(string servers, int firstNumber, CancellationToken cancellationToken) =>
         BackgroundWork.RunDuringAsync(
             work: stop =>
                 Task.WhenAll(KeyedOrders.BillAsync(servers, _ => { }, stop), WorkQueue.RunWorkersAsync(servers, (_, _) => { }, stop)),
             during: token => PlaceOrdersAsync(servers, firstNumber, token),
-            cancel
+            cancellationToken
         );
 
-    private static async Task PlaceOrdersAsync(string servers, int firstNumber, CancellationToken cancel)
+    private static async Task PlaceOrdersAsync(string servers, int firstNumber, CancellationToken cancellationToken)
     {
         var options = new ProducerOptions { BootstrapServers = servers, OnWarning = Narrator.Warn };
         await using var producer = new Producer<string, Order>(options, values: Order.Serde);
@@ -22,17 +22,20 @@ internal static class LiveTraffic
         {
             var order = Order.Create(number);
             var name = $"order-{number}";
-            await producer.SendAsync(KeyedOrders.Topic, order.Customer, order, cancel);
-            await producer.SendAsync(new(DelayedCancellation.ScheduleTopic, name, order) { Delay = TimeSpan.FromSeconds(30) }, cancel);
+            await producer.SendAsync(KeyedOrders.Topic, order.Customer, order, cancellationToken);
+            await producer.SendAsync(
+                new(DelayedCancellation.ScheduleTopic, name, order) { Delay = TimeSpan.FromSeconds(30) },
+                cancellationToken
+            );
 
             // Nine of ten orders are paid.
             if (Random.Shared.Next(10) > 0)
             {
-                await producer.CancelAsync(DelayedCancellation.ScheduleTopic, name, cancel);
-                await producer.SendAsync(WorkQueue.Topic, name, order, cancel);
+                await producer.CancelAsync(DelayedCancellation.ScheduleTopic, name, cancellationToken);
+                await producer.SendAsync(WorkQueue.Topic, name, order, cancellationToken);
             }
 
-            await Task.Delay(Random.Shared.Next(20, 180), cancel);
+            await Task.Delay(Random.Shared.Next(20, 180), cancellationToken);
         }
     }
 }

@@ -11,13 +11,13 @@ internal static class NodeFailure
     private const int OrdersBeforeKill = 200;
     private const int OrdersAfterKill = 400;
 
-    public static async Task RunAsync(LocalCluster cluster, OrderLedger ledger, CancellationToken cancel)
+    public static async Task RunAsync(LocalCluster cluster, OrderLedger ledger, CancellationToken cancellationToken)
     {
         var servers = cluster.BootstrapServers;
         await using var admin = new Admin(new AdminOptions { BootstrapServers = servers, OnWarning = Narrator.Warn });
 
         // The node with the web console is spared, so that an open browser keeps working.
-        var before = await DescribeAsync(admin, cancel);
+        var before = await DescribeAsync(admin, cancellationToken);
         var led = before.Where(partition => partition.Leader is not (null or LocalCluster.ConsoleNode)).GroupBy(each => each.Leader!.Value);
         var victim = led.MaxBy(partitions => partitions.Count()) ?? throw new TourException("neither node 2 nor node 3 leads a partition.");
         Narrator.Say($"The partitions of \"{KeyedOrders.Topic}\" have the leaders {FormatLeaders(before)}.");
@@ -29,27 +29,31 @@ internal static class NodeFailure
                 await SendAndKillAsync(cluster, victim.Key, ledger, token);
                 await ledger.WaitUntilHandledAsync(token);
             },
-            cancel
+            cancellationToken
         );
-        Narrator.Say($"The leaders are now {FormatLeaders(await DescribeAsync(admin, cancel))}.");
+        Narrator.Say($"The leaders are now {FormatLeaders(await DescribeAsync(admin, cancellationToken))}.");
 
-        ledger.VerifyStored(await TopicReader.ReadAllAsync(servers, KeyedOrders.Topic, cancel));
+        ledger.VerifyStored(await TopicReader.ReadAllAsync(servers, KeyedOrders.Topic, cancellationToken));
         Narrator.Say($"The two remaining nodes return all {ledger.Acknowledged.Count} acknowledged orders, once each and in order.");
         ledger.VerifyHandled();
         Narrator.Say("The handlers received all of those orders, in each customer's order.");
 
-        await cluster.StartNodeAsync(victim.Key, cancel);
-        while ((await admin.Topics.ListAsync(cancel)).SelectMany(topic => topic.Partitions).Any(partition => partition.Isr.Count < 3))
+        await cluster.StartNodeAsync(victim.Key, cancellationToken);
+        while (
+            (await admin.Topics.ListAsync(cancellationToken))
+                .SelectMany(topic => topic.Partitions)
+                .Any(partition => partition.Isr.Count < 3)
+        )
         {
-            await Task.Delay(100, cancel);
+            await Task.Delay(100, cancellationToken);
         }
 
         // The controller would return the node's partitions to it within five minutes.
-        await admin.Replicas.ElectPreferredLeadersAsync(cancel: cancel);
+        await admin.Replicas.ElectPreferredLeadersAsync(cancel: cancellationToken);
         Narrator.Say($"Node {victim.Key} has restarted, replicated the orders that it missed, and rejoined the in-sync replicas (ISR).");
     }
 
-    private static async Task SendAndKillAsync(LocalCluster cluster, int node, OrderLedger ledger, CancellationToken cancel)
+    private static async Task SendAndKillAsync(LocalCluster cluster, int node, OrderLedger ledger, CancellationToken cancellationToken)
     {
         // The defaults are all that a failover needs: acks=all, idempotence and retries.
         var options = new ProducerOptions { BootstrapServers = cluster.BootstrapServers, OnWarning = Narrator.Warn };
@@ -62,7 +66,7 @@ internal static class NodeFailure
         for (var afterKill = 0; afterKill < OrdersAfterKill; afterKill += killed.IsCompleted ? 1 : 0)
         {
             sends.Add(SendAsync(Order.Create(earlier + sends.Count + 1)));
-            await Task.Delay(4, cancel);
+            await Task.Delay(4, cancellationToken);
         }
 
         await killed;
@@ -73,7 +77,7 @@ internal static class NodeFailure
         {
             while (ledger.Acknowledged.Count < earlier + OrdersBeforeKill)
             {
-                await Task.Delay(10, cancel);
+                await Task.Delay(10, cancellationToken);
             }
 
             Narrator.Say($"After {OrdersBeforeKill} more orders, node {node} is killed with SIGKILL. The producer continues to send.");
@@ -83,14 +87,14 @@ internal static class NodeFailure
         async Task<TimeSpan> SendAsync(Order order)
         {
             var start = Stopwatch.GetTimestamp();
-            await producer.SendAsync(KeyedOrders.Topic, order.Customer, order, cancel);
+            await producer.SendAsync(KeyedOrders.Topic, order.Customer, order, cancellationToken);
             ledger.Acknowledged.Enqueue(order);
             return Stopwatch.GetElapsedTime(start);
         }
     }
 
-    private static async Task<IReadOnlyList<PartitionInfo>> DescribeAsync(Admin admin, CancellationToken cancel) =>
-        (await admin.Topics.DescribeAsync(KeyedOrders.Topic, cancel)).Partitions;
+    private static async Task<IReadOnlyList<PartitionInfo>> DescribeAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Topics.DescribeAsync(KeyedOrders.Topic, cancellationToken)).Partitions;
 
     private static string FormatLeaders(IEnumerable<PartitionInfo> partitions) =>
         string.Join(' ', partitions.Select(partition => partition.Leader));

@@ -13,18 +13,18 @@ internal static class WorkQueue
     private const int JobCount = 12;
     private const int FailingOrder = 7;
 
-    public static async Task RunAsync(string servers, CancellationToken cancel)
+    public static async Task RunAsync(string servers, CancellationToken cancellationToken)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = servers });
-        await admin.Topics.CreateAsync(new NewTopic(Topic) { Partitions = 1, ReplicationFactor = 3 }, cancel);
+        await admin.Topics.CreateAsync(new NewTopic(Topic) { Partitions = 1, ReplicationFactor = 3 }, cancellationToken);
 
         // By default, a share group skips the records that exist when it first fetches.
-        await admin.ShareGroups.SetOffsetsAsync(Group, new Dictionary<TopicPartition, long> { [new(Topic, 0)] = 0 }, cancel);
+        await admin.ShareGroups.SetOffsetsAsync(Group, new Dictionary<TopicPartition, long> { [new(Topic, 0)] = 0 }, cancellationToken);
 
         await using var producer = new Producer<string, Order>(new ProducerOptions { BootstrapServers = servers }, values: Order.Serde);
         for (var number = 1; number <= JobCount; number++)
         {
-            await producer.SendAsync(Topic, $"order-{number}", Order.Create(number), cancel);
+            await producer.SendAsync(Topic, $"order-{number}", Order.Create(number), cancellationToken);
         }
 
         Narrator.Say($"Three workers pack {JobCount} orders from one partition.");
@@ -38,7 +38,7 @@ internal static class WorkQueue
                     await Task.Delay(50, token);
                 }
             },
-            cancel
+            cancellationToken
         );
         foreach (var jobs in packed.GroupBy(job => job.Worker).OrderBy(jobs => jobs.Key))
         {
@@ -59,14 +59,17 @@ internal static class WorkQueue
     }
 
     /// <summary>Runs three members of the share group until they are canceled.</summary>
-    public static Task RunWorkersAsync(string servers, Action<int, ConsumeRecord<string, Order>> onPacked, CancellationToken cancel) =>
-        Task.WhenAll(Enumerable.Range(1, 3).Select(worker => RunWorkerAsync(servers, worker, onPacked, cancel)));
+    public static Task RunWorkersAsync(
+        string servers,
+        Action<int, ConsumeRecord<string, Order>> onPacked,
+        CancellationToken cancellationToken
+    ) => Task.WhenAll(Enumerable.Range(1, 3).Select(worker => RunWorkerAsync(servers, worker, onPacked, cancellationToken)));
 
     private static async Task RunWorkerAsync(
         string servers,
         int worker,
         Action<int, ConsumeRecord<string, Order>> onPacked,
-        CancellationToken cancel
+        CancellationToken cancellationToken
     )
     {
         var options = new ShareConsumerOptions
@@ -87,7 +90,7 @@ internal static class WorkQueue
                 onPacked(worker, job);
             },
             concurrency: 1,
-            cancel
+            cancellationToken
         );
     }
 }
