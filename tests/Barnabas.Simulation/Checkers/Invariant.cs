@@ -87,8 +87,11 @@ internal enum Invariant
     /// <summary>A tombstone stays for at least <c>delete.retention.ms</c>.</summary>
     TombstoneRetention,
 
-    /// <summary>Without retention, a log start offset advances only as far as a request or a mirror's source says.</summary>
+    /// <summary>A log start offset advances only as far as a request, a mirror's source or the retention limits say.</summary>
     DeletionRequested,
+
+    /// <summary>Like <see cref="DeletionRequested"/>, for records that a replica has only in tiered storage.</summary>
+    RemoteRecordsRetained,
 
     /// <summary>At most one node leads a partition or the quorum in an epoch.</summary>
     SingleLeader,

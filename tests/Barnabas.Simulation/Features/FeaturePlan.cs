@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Features.Logs;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Shares;
@@ -18,10 +19,14 @@ internal sealed record FeaturePlan
     /// <summary>A duration that exceeds all clock jumps of a run together.</summary>
     public const string ForeverMs = "2147483647";
 
+    /// <summary>The shortest <c>retention.ms</c>, which no <c>local.retention.ms</c> exceeds.</summary>
+    public const long MinRetentionMs = 2_000;
+
     private const int ScheduleEntryBytes = 96;
 
     private readonly Dictionary<string, string> _settings,
         _tierSettings;
+    private readonly (bool HasBytes, long Ms) _retention;
 
     /// <summary>Draws a plan.</summary>
     public FeaturePlan(ulong seed)
@@ -74,7 +79,7 @@ internal sealed record FeaturePlan
             ["remote.log.manager.task.interval.ms"] = Pick("150", "400"),
             ["follower.fetch.last.tiered.offset.enable"] = Pick("false", "true"),
             ["log.local.retention.bytes"] = $"{Pick(0, 0, RetentionBytes / 3)}",
-            ["log.local.retention.ms"] = Pick("-2", "50", "2000"),
+            ["log.local.retention.ms"] = Pick("-2", "50", $"{MinRetentionMs}"),
 
             // The simulated store is the same for both, but a bucket has the download cache.
             [Pick("rsm.config.storage.root", "rsm.config.storage.s3.bucket.name")] = "tier",
@@ -82,6 +87,7 @@ internal sealed record FeaturePlan
             ["barnabas.tier.credentials"] = "aws",
             ["rsm.config.fetch.chunk.cache.size"] = Pick("50000", "5000000"),
         };
+        _retention = Pick((true, -1L), (true, -1L), (true, 3 * MinRetentionMs), (false, MinRetentionMs), (false, 3 * MinRetentionMs));
     }
 
     public ulong Seed { get; }
@@ -102,6 +108,20 @@ internal sealed record FeaturePlan
     public int RetentionBytes
     {
         get => Has(Feature.Tiering) ? 3 * field : field;
+    }
+
+    /// <summary>The limits that the main topic is created with.</summary>
+    public RetentionLimits Retention
+    {
+        get => field ?? (Has(Feature.Retention) ? new(_retention.HasBytes ? RetentionBytes : -1, _retention.Ms) : RetentionLimits.KeepAll);
+        init;
+    }
+
+    /// <summary>The limits that the ledgers enforce, which differ only to plant a bug.</summary>
+    public RetentionLimits ExpectedRetention
+    {
+        get => field ?? Retention;
+        init;
     }
 
     /// <summary>The largest value. Runs with large segments need large values to fill them.</summary>

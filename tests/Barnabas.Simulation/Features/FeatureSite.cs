@@ -113,7 +113,8 @@ internal sealed class FeatureSite
             WholeClusterWorld.Partitions,
             ("cleanup.policy", Plan.Has(Feature.Compaction) ? policy : "delete"),
             ("delete.retention.ms", FeaturePlan.ForeverMs),
-            ("retention.bytes", Plan.Has(Feature.Retention) ? $"{Plan.RetentionBytes}" : "-1")
+            ("retention.bytes", $"{Plan.Retention.Bytes}"),
+            ("retention.ms", $"{Plan.Retention.Ms}")
         );
         if (Plan.Has(Feature.ScheduleTopic))
         {

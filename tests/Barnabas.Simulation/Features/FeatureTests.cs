@@ -1,4 +1,5 @@
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Features.Logs;
 using Barnabas.Simulation.Liveness;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Runs;
@@ -24,6 +25,8 @@ public sealed class FeatureTests(ITestOutputHelper output)
             "ProcessCrash",
             "isolation",
             FeatureSite.ClocksCorrected,
+            PartitionLedger.DeletedBySize,
+            PartitionLedger.DeletedByTime,
             FetchLiveness.IdleConsumer,
             FetchLiveness.IdleFollower,
             ShareLiveness.IdleMember,

@@ -45,6 +45,10 @@ internal sealed class ClusterLedger(WholeClusterWorld cluster, FeaturePlan plan,
 
         _shadows.TryAdd(replica, new ReplicaShadow(ledger, $"node {host.Id}"));
         _shadows[replica].Update(view);
+        if (ledger.VerifyDeletions(() => cluster.Hosts.Max(each => each.TrustedTime.HighestMs), $"node {host.Id}") is { } limit)
+        {
+            cluster.Faults.Add(limit);
+        }
 
         var active = view.Segments[^1];
         ledger.Used |= active.Lease.Journaled is null ? Feature.None : Feature.Journal;
@@ -96,7 +100,12 @@ internal sealed class ClusterLedger(WholeClusterWorld cluster, FeaturePlan plan,
         var source = isWorkload ? origin?.Get(topic, partition) : null;
         var ledger = new PartitionLedger($"{cluster.Prefix}{topic}-{partition}", isCompacted, source)
         {
-            HasRetention = isMain ? plan.Has(Feature.Retention) : !isCompacted,
+            Retention = (isMain, isCompacted) switch
+            {
+                (true, _) => plan.ExpectedRetention,
+                (_, true) => RetentionLimits.KeepAll,
+                _ => RetentionLimits.KeepNothing,
+            },
         };
         if (isWorkload)
         {

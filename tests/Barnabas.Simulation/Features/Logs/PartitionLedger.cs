@@ -12,6 +12,12 @@ namespace Barnabas.Simulation.Features.Logs;
 /// <param name="origin">The partition that this one mirrors, or null.</param>
 internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLedger? origin)
 {
+    public const string DeletedBySize = "deletion by size",
+        DeletedByTime = "deletion by time";
+
+    /// <summary>The most by which a marker grows when compaction gives it a delete horizon.</summary>
+    private const int HorizonBytes = 9;
+
     /// <summary>The bytes of a batch before its magic, which include the leader epoch.</summary>
     private const int LocalHeaderBytes = 16;
 
@@ -19,7 +25,12 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     private readonly Dictionary<long, List<LedgerBatch>> _open = [];
     private readonly Dictionary<string, long> _latest = new(StringComparer.Ordinal);
     private readonly HashSet<long> _neverMirrored = [];
-    private long _shownEnd;
+
+    // The size of the log before each batch and after the last, as if nothing had been deleted or compacted.
+    private readonly List<long> _positions = [0];
+    private long _shownEnd,
+        _highestPosition,
+        _justifiedStart;
     private bool _hasShownBatch;
 
     /// <summary>Raised for each batch that this cluster commits and has not mirrored.</summary>
@@ -45,8 +56,7 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     /// <summary>The highest offset that the operator has sent in a DeleteRecords request.</summary>
     public long RequestedStart { get; set; }
 
-    /// <summary>Whether the brokers may delete records without a request.</summary>
-    public bool HasRetention { get; init; }
+    public required RetentionLimits Retention { get; init; }
 
     /// <summary>The features that have been active on the partition.</summary>
     public Feature Used { get; set; }
@@ -66,22 +76,58 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     /// <summary>Returns whether some replica may lack the record at an offset.</summary>
     public bool MayBeGone(long offset) => offset < DeletedEnd || offset < SkippedEnd || MayBeCompacted(offset);
 
-    /// <summary>Verifies a replica's log start offset.</summary>
-    public void VerifyStart(long offset, string source)
+    /// <summary>Notes a replica's log start offset, which <see cref="VerifyDeletions"/> checks once its batches are known.</summary>
+    public void OnStart(long offset)
     {
-        if (offset <= DeletedEnd)
+        if (offset > DeletedEnd)
         {
-            return;
+            SkippedEnd = _hasShownBatch || origin is null ? SkippedEnd : Math.Max(offset, SkippedEnd);
+            DeletedEnd = offset;
+        }
+    }
+
+    /// <summary>Notes the bytes that a replica has above its high watermark, because they count toward its size.</summary>
+    public void OnEnd(long highWatermark, long uncommittedBytes) =>
+        _highestPosition = Math.Max(_highestPosition, _positions[FindIndex(highWatermark)] + uncommittedBytes);
+
+    /// <summary>Verifies that each newly deleted batch was requested to go, or has expired.</summary>
+    /// <param name="getNowMs">Returns the latest time that any broker may believe.</param>
+    /// <param name="source">The node, for messages.</param>
+    /// <returns>The limit of the main topic that has caused a deletion, or null.</returns>
+    public string? VerifyDeletions(Func<long> getNowMs, string source)
+    {
+        var from = Math.Max(_justifiedStart, Math.Max(RequestedStart, Math.Min(origin?.DeletedEnd ?? 0, MirroredEnd)));
+        _justifiedStart = DeletedEnd;
+        if (from >= DeletedEnd)
+        {
+            return null;
         }
 
-        var permitted = Math.Max(RequestedStart, Math.Min(origin?.DeletedEnd ?? 0, MirroredEnd));
+        Used |= Feature.Retention;
+        if (Retention == RetentionLimits.KeepNothing)
+        {
+            return null;
+        }
+
         Invariant.DeletionRequested.Require(
-            HasRetention || offset <= permitted,
-            $"{source} starts {name} at {offset}, but only {permitted} was requested"
+            Retention != RetentionLimits.KeepAll && DeletedEnd <= End,
+            $"{source} starts {name} at {DeletedEnd}, but only {from} was requested, and it ends at {End}"
         );
-        Used |= offset > permitted ? Feature.Retention : Feature.None;
-        SkippedEnd = _hasShownBatch || origin is null ? SkippedEnd : Math.Max(offset, SkippedEnd);
-        DeletedEnd = offset;
+        var nowMs = getNowMs();
+        var laterBytes = 0L;
+        for (var index = FindIndex(from); index < _batches.Count && _batches[index].Batch.BaseOffset < DeletedEnd; index++)
+        {
+            // A record that compaction has removed does not hold its segment back.
+            var batch = _batches[index].Batch;
+            var kept = batch.Timestamps.Where((_, record) => !MayBeCompacted(batch.Offsets[record])).ToList();
+            laterBytes = _highestPosition - _positions[index + 1];
+            (batch.LastOffset < RemoteEnd ? Invariant.RemoteRecordsRetained : Invariant.DeletionRequested).Require(
+                kept.Count == 0 || Retention.HasExpired(laterBytes, nowMs - kept.Max()),
+                $"{source} deletes offset {batch.BaseOffset} of {name} after {nowMs - kept.Max()} ms and {laterBytes} bytes: {Retention}"
+            );
+        }
+
+        return Retention.Ms < 0 || Retention.HasExpired(laterBytes, ageMs: 0) ? DeletedBySize : DeletedByTime;
     }
 
     /// <summary>Verifies a batch below a high watermark, and adds it if it is new.</summary>
@@ -226,6 +272,7 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     {
         var batch = added.Batch;
         _batches.Add(added);
+        _positions.Add(_positions[^1] + added.Bytes.Length + (batch.IsControl && isCompacted ? HorizonBytes : 0));
         End = batch.LastOffset + 1;
         if (!batch.IsTransactional)
         {

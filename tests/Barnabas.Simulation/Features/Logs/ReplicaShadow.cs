@@ -19,7 +19,7 @@ internal sealed class ReplicaShadow(PartitionLedger ledger, string source)
     /// <summary>Verifies the part of a view that is below its high watermark and has not been verified yet.</summary>
     public void Update(LogView view)
     {
-        ledger.VerifyStart(view.LogStartOffset, source);
+        ledger.OnStart(view.LogStartOffset);
 
         // One turn can both commit records and delete their segment.
         if (view.Generation == _generation)
@@ -49,6 +49,8 @@ internal sealed class ReplicaShadow(PartitionLedger ledger, string source)
                 ledger.OnMarker(marker);
             }
         }
+
+        ledger.OnEnd(view.HighWatermark, _copies.Sum(copy => copy.Unverified.Sum(each => (long)each.Bytes.Length)));
     }
 
     private void Read(SegmentCopy copy, int size)
