@@ -1,3 +1,4 @@
+using Barnabas.Base.Seams;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Log;
@@ -13,7 +14,7 @@ internal readonly record struct LogOffsets(long LogStart, long LogEnd, long High
 }
 
 /// <summary>
-/// The file positions of the log end, high watermark and last stable offset in the active segment, or -1 if not in that segment.
+/// The file positions of the log end, high watermark and last stable offset in the active segment, or -1 if a reader must look it up.
 /// </summary>
 internal readonly record struct LogPositions(int End, int HighWatermark, int LastStable)
 {
@@ -26,6 +27,16 @@ internal readonly record struct LogPositions(int End, int HighWatermark, int Las
         return new LogPositions(end, high, stable);
     }
 
-    private static int FindPosition(Segment active, long offset, int end) =>
-        offset < active.BaseOffset ? -1 : active.FindPosition(offset, end, mayRead: true);
+    private static int FindPosition(Segment active, long offset, int end)
+    {
+        try
+        {
+            return offset < active.BaseOffset ? -1 : active.FindPosition(offset, end, mayRead: true);
+        }
+        catch (ResourceExhaustedException)
+        {
+            // The log has already changed, so its view must not fail.
+            return -1;
+        }
+    }
 }

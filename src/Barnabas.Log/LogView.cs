@@ -232,16 +232,11 @@ public sealed class LogView
     internal LogView AsClosed() => new(this);
 
     /// <summary>
-    /// Returns the last stable offset, given the first undecided offset. As in Kafka, if a transaction started below the log start offset,
-    /// the result is the base offset of the batch that contains the log start offset. That case reads a header. Owner only.
+    /// Returns the base offset of the batch that contains the log start offset. As in Kafka, that is the last stable offset if an undecided
+    /// transaction has started below the log start offset. Reads a header. Owner only.
     /// </summary>
-    internal static long GetLastStableOffset(Segment[] segments, long undecided, long logStart, bool isTiered)
+    internal static long FindStartBatchOffset(Segment[] segments, long logStart, bool isTiered)
     {
-        if (undecided >= logStart)
-        {
-            return undecided;
-        }
-
         if (isTiered && logStart < segments[0].BaseOffset)
         {
             return logStart;

@@ -18,9 +18,9 @@ namespace Barnabas.Log;
 /// <summary>
 /// The log of one partition. Owned by the loop of its partition shard; other threads only read <see cref="View"/>. A turn stages batches,
 /// writes them with one call, then publishes a view, so bytes are always in the file before they are visible. <see cref="WriteStaged"/> and
-/// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. After a <see cref="ResourceExhaustedException"/>,
-/// <see cref="Rewind"/> makes the log usable again. After any other disk error, the log has failed permanently, and its owner takes the
-/// directory offline.
+/// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. After a <see cref="ResourceExhaustedException"/>, which only
+/// a write or a truncation throws, <see cref="Rewind"/> makes the log usable again. After any other disk error, the log has failed
+/// permanently, and its owner takes the directory offline.
 /// </summary>
 public sealed class PartitionLog
 {
@@ -47,8 +47,8 @@ public sealed class PartitionLog
     private long _holeOffset;
     private LogGeneration _generation = new();
     private bool _hasFailedWrite,
-        _hasFailedPermanently,
-        _hasStaleProducers;
+        _hasFailedPermanently;
+    private ResumableSteps? _interrupted;
     private bool _isTiered;
     private JournalCoverage _journal = new();
     private ProducerReset _reset = new();
@@ -135,6 +135,12 @@ public sealed class PartitionLog
 
     /// <summary>Whether <see cref="Fail"/> was called, so that only a recovery makes the log usable again. Thread-safe.</summary>
     public bool HasFailedPermanently => Volatile.Read(ref _hasFailedPermanently);
+
+    /// <summary>Whether a shortage has interrupted a truncation, which <see cref="Rewind"/> completes.</summary>
+    public bool IsTruncating => _interrupted is not null;
+
+    /// <summary>The flushes and deletions that the shard has queued. They can outlast a replica that a rewind or a move replaces.</summary>
+    public int JobCount { get; set; }
 
     /// <summary>Whether batches are waiting for <see cref="WriteStaged"/>.</summary>
     public bool HasStaged => _writer.HasStaged;
@@ -498,7 +504,7 @@ public sealed class PartitionLog
         else
         {
             // The log was opened with a configuration that lacked the reset.
-            RunOrFail(ReloadProducers);
+            RunSteps(ReloadProducers);
         }
     }
 
@@ -600,34 +606,29 @@ public sealed class PartitionLog
         }
 
         _generation = _generation.End(offset);
-        RunOrFail(() =>
-        {
-            Compaction.FinishSwap();
-            var truncated = Truncation.Truncate(_disk, _writer.Segments, offset);
-            Check.That(truncated.LogEndOffset <= offset);
-            ApplyTruncation(truncated.Segments, truncated.LogEndOffset, _epochs.TruncatedTo(truncated.LogEndOffset));
-            ReloadProducers();
-        });
-        Volatile.Write(ref _view, CreateView());
+        RunSteps(
+            Compaction.FinishSwap,
+            () =>
+            {
+                var truncated = Truncation.Truncate(_disk, _writer.Segments, offset);
+                Check.That(truncated.LogEndOffset <= offset);
+                ApplyTruncation(truncated.Segments, truncated.LogEndOffset, _epochs.TruncatedTo(truncated.LogEndOffset));
+            },
+            ReloadProducers
+        );
     }
 
     /// <summary>
-    /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again, unless
-    /// it has failed permanently. Blocks, and may be repeated after a <see cref="ResourceExhaustedException"/>. It does not repair a failed
-    /// <see cref="TruncateTo"/> or <see cref="TruncateFully"/>, after which the log must be opened again.
+    /// Recovers from a <see cref="ResourceExhaustedException"/>: removes the remains of a failed write, or completes an interrupted
+    /// truncation. The log is usable again, unless it has failed permanently. Blocks, and may be repeated after another such exception.
     /// </summary>
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
         _hasFailedWrite = false;
         RunOrFail(_writer.UndoFailedRoll);
+        ContinueSteps();
         TruncateTo(_writtenEnd);
-        if (_hasStaleProducers)
-        {
-            // An earlier attempt has truncated only the files. A retry of a removed batch would be acknowledged as a duplicate.
-            RunOrFail(ReloadProducers);
-            RefreshView();
-        }
     }
 
     /// <summary>
@@ -643,18 +644,15 @@ public sealed class PartitionLog
 
         Check.That(!HasStaged && !IsInJournal);
         _generation = _generation.End(truncatedTo: -1);
-        RunOrFail(() =>
-        {
-            Compaction.FinishSwap();
-            Truncation.ClearEpochs(_disk, DirectoryPath);
-            var newSegment = Truncation.Restart(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs);
-            _logStart = newStart;
-            _highWatermark = newStart;
-            _producers = new ProducerStates();
-            _reset.OnProducersLoaded(newStart);
-            ApplyTruncation([newSegment], newStart, LeaderEpochs.Empty);
-        });
-        Volatile.Write(ref _view, CreateView());
+        RunSteps([
+            Compaction.FinishSwap,
+            () => Truncation.ClearEpochs(_disk, DirectoryPath),
+            .. Truncation.PlanRestart(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs, newSegment =>
+            {
+                ApplyRestart(newSegment, newStart, LeaderEpochs.Empty);
+                _reset.OnProducersLoaded(newStart);
+            }),
+        ]);
     }
 
     /// <summary>Deletes all local data, and continues the log after records that are in tiered storage. Blocks.</summary>
@@ -663,17 +661,13 @@ public sealed class PartitionLog
         Check.That(!HasStaged && !IsInJournal);
         ApplyTiering();
         _generation = _generation.End(truncatedTo: -1);
-        RunOrFail(() =>
-        {
-            Compaction.FinishSwap();
-            var newSegment = prefix.Install(_disk, _writer.Segments, _epochs, nowMs);
-            _logStart = _isTiered ? prefix.StartOffset : prefix.EndOffset;
-            _highWatermark = prefix.EndOffset;
-            _producers = new ProducerStates();
-            ApplyTruncation([newSegment], prefix.EndOffset, prefix.Epochs);
-            ReloadProducers();
-        });
-        RefreshView();
+        RunSteps([
+            Compaction.FinishSwap,
+            .. prefix.PlanInstallation(_disk, _writer.Segments, _epochs, nowMs, newSegment =>
+                ApplyRestart(newSegment, _isTiered ? prefix.StartOffset : prefix.EndOffset, prefix.Epochs)
+            ),
+            ReloadProducers,
+        ]);
     }
 
     /// <summary>Has the next flush write a producer snapshot that a crash has lost at the start of a segment.</summary>
@@ -769,9 +763,14 @@ public sealed class PartitionLog
     private void ReloadProducers()
     {
         var before = _producers;
-        _hasStaleProducers = true; // Remains set if the load throws.
-        _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _reset.Offset);
-        _hasStaleProducers = false;
+        _producers = ProducerReplay.Load(
+            _disk,
+            _writer.Segments,
+            _logEnd,
+            _logEnd,
+            _reset.Offset,
+            unwritten: _backlog.FindUnwrittenSnapshot()
+        );
         _producers.Transactions.KeepCompleted(before.Transactions, _logEnd);
 
         // A producer from before the reset may have the ID of a local producer.
@@ -823,6 +822,13 @@ public sealed class PartitionLog
         }
     }
 
+    private void ApplyRestart(Segment empty, long logStart, LeaderEpochs epochs)
+    {
+        (_logStart, _highWatermark, _producers) = (logStart, empty.BaseOffset, new ProducerStates());
+        _backlog.DropSnapshotsAbove(-1);
+        ApplyTruncation([empty], empty.BaseOffset, epochs);
+    }
+
     private void ApplyTruncation(Segment[] segments, long logEnd, LeaderEpochs epochs)
     {
         Compaction.OnTruncated(logEnd);
@@ -840,9 +846,45 @@ public sealed class PartitionLog
     private LogView CreateView()
     {
         var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
-        var stable = Math.Min(_highWatermark, LogView.GetLastStableOffset(_writer.Segments, undecided, _logStart, _isTiered));
+        var stable = Math.Min(_highWatermark, undecided >= _logStart ? undecided : FindStableOffsetAtLogStart());
         var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset) { IsTiered = _isTiered };
         return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets), _generation);
+    }
+
+    private long FindStableOffsetAtLogStart()
+    {
+        try
+        {
+            return LogView.FindStartBatchOffset(_writer.Segments, _logStart, _isTiered);
+        }
+        catch (ResourceExhaustedException) when (_view is not null)
+        {
+            // The log has already changed, so its view must not fail. No record is readable below either offset.
+            return Math.Min(_view.LastStableOffset, _logStart);
+        }
+    }
+
+    // Rewind continues the steps after an exception.
+    private void RunSteps(params Action[] steps)
+    {
+        Check.That(_interrupted is null);
+        _interrupted = new([.. steps, RefreshView]);
+        ContinueSteps();
+    }
+
+    private void ContinueSteps()
+    {
+        try
+        {
+            RunOrFail(() => _interrupted?.Run());
+            _interrupted = null;
+        }
+        catch (ResourceExhaustedException) when (_view.Segments != _writer.Segments)
+        {
+            // A reader that finds a released segment retries until there is a newer view.
+            RefreshView();
+            throw;
+        }
     }
 
     private void RunOrFail(Action action)

@@ -7,7 +7,8 @@ namespace Barnabas.Log;
 /// </summary>
 internal sealed class SyncBatch(IDisk disk) : IDisposable
 {
-    private const string Temporary = ".tmp";
+    /// <summary>The suffix of a file until it replaces its target.</summary>
+    internal const string Temporary = ".tmp";
     private readonly List<IDiskFile> _written = [];
     private readonly List<IDiskFile> _borrowed = [];
     private readonly List<string> _replaced = [];

@@ -55,13 +55,14 @@ public sealed class BrokerLifecycle(
         || quorum.Dependencies.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
     /// <summary>
-    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for
-    /// <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop.
+    /// Registers the broker as fenced. While the previous incarnation's session is still active, or the controller cannot write its
+    /// log, retries for <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop.
     /// </summary>
     public void Register(BrokerRegistrationRequest request, long remainingMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
         controller.Send<BrokerRegistrationResponse>(request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
         {
-            if (response?.ErrorCode == ErrorCode.DuplicateBrokerRegistration && !_isSingleNode && remainingMs > 0)
+            var rejection = response?.ErrorCode ?? ErrorCode.None;
+            if ((rejection == ErrorCode.DuplicateBrokerRegistration || rejection.IsRetriable()) && !_isSingleNode && remainingMs > 0)
             {
                 new LoopTimer(quorum.Loop, () => Register(request, remainingMs - RegisterRetryMs, done)).Set(RegisterRetryMs);
                 return;

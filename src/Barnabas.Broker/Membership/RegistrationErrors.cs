@@ -18,6 +18,8 @@ internal static class RegistrationErrors
             ErrorCode.DuplicateBrokerRegistration => ExplainDuplicateId(nodeId, image),
             ErrorCode.InvalidRegistration => ExplainCopiedDirectory(nodeId, directories, image),
             ErrorCode.UnsupportedVersion => ExplainUnsupportedFeature(image),
+            ErrorCode.KafkaStorageError => $"the active controller cannot store the registration of broker {nodeId}; "
+                + "give it disk space or file descriptors, as its log says",
             _ => null,
         }
         ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); "

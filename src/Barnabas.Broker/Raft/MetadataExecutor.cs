@@ -29,6 +29,9 @@ internal sealed class MetadataExecutor
     /// </summary>
     public void Post(Action action) => _loop.Post(new ActionTask(() => Run(action, _fail)));
 
+    /// <summary>Like <see cref="Post"/>, but runs the action now. Call it on the metadata loop.</summary>
+    public void Run(Action action) => Run(action, _fail);
+
     /// <summary>Runs an action on the calling thread, and posts its failure to the metadata loop.</summary>
     public void RunGuarded(Action action) => Run(action, PostFailure);
 

@@ -42,6 +42,7 @@ public sealed class QuorumDriver
     private readonly QuorumDriverDependencies _dependencies;
     private readonly QuorumContext _context;
     private readonly MetadataExecutor _executor;
+    private readonly MetadataWriteRetry _writes;
     private readonly VoterAddresses _voterAddresses;
     private readonly SnapshotScheduler _snapshots;
     private readonly CommittedOffsetWriter _committed;
@@ -68,6 +69,7 @@ public sealed class QuorumDriver
             dependencies.Node.Report,
             Fail
         );
+        _writes = new MetadataWriteRetry(_context, _executor, Drain);
         _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", dependencies.Background, dependencies.Clock));
         _committed = new CommittedOffsetWriter(
             _context,
@@ -81,7 +83,7 @@ public sealed class QuorumDriver
         _tick = new LoopTimer(Loop, Tick);
         if (dependencies.Peers is { } peers)
         {
-            _follower = new MetadataFetcher(_context, _executor, peers, _voterAddresses, Drain);
+            _follower = new MetadataFetcher(_context, _executor, _writes, peers, _voterAddresses, Drain);
             _voterClient = new VoterClient(_context, peers, _follower.Search, _voterAddresses, OnReply);
             _voterRegistration = new VoterRegistration(_context, peers, _voterClient, _follower);
             _deadBrokers = new DeadBrokerDetector(_context, peers, _voterAddresses, Decide);
@@ -205,7 +207,11 @@ public sealed class QuorumDriver
             _voterRegistration?.Stop();
             _tick.Cancel();
             Node.Raft.Resign(NowMs);
-            Drain();
+            _executor.Run(() =>
+            {
+                _writes.Stop();
+                Drain();
+            });
             _voterClient?.Close();
             _executor.SetWaitForFreeSpace(false);
             _committed.Stop(() =>
@@ -241,11 +247,18 @@ public sealed class QuorumDriver
     // Running out of resources rejects only this operation, and the next may succeed. Any other I/O error is fatal.
     private void OnWriteResult(IOException? failure)
     {
-        if (failure is not null and not ResourceExhaustedException)
+        if (failure is not null && (failure is not ResourceExhaustedException || (Node.Replica.Log.NeedsRewind && !_writes.MayWait)))
         {
             Fail(failure);
+            return;
         }
-        else if (_isRejecting != failure is not null)
+
+        if (failure is ResourceExhaustedException shortage && Node.Replica.Log.NeedsRewind && !_writes.IsWaiting)
+        {
+            _writes.RunLater(Node.Replica.Log.Rewind, shortage);
+        }
+
+        if (_isRejecting != failure is not null)
         {
             _isRejecting = failure is not null;
             _dependencies.Node.Report(
@@ -261,7 +274,7 @@ public sealed class QuorumDriver
     internal void Receive(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) =>
         Post(() =>
         {
-            if (_context.HasFailed)
+            if (_context.HasFailed || _writes.IsWaiting)
             {
                 reply(new RaftReply(ErrorCode.KafkaStorageError, Node.Raft.State.Epoch, Node.Raft.State.LeaderId, false));
                 return;
@@ -283,29 +296,43 @@ public sealed class QuorumDriver
     /// <summary>Returns a voter's endpoint on the listener with this name. Call it on the metadata loop.</summary>
     internal VoterEndpoint? FindEndpoint(int nodeId, string listener) => Node.Raft.Voters.FindEndpoint(nodeId, listener);
 
+    // A node must not start an election while its log is changing, because it knows neither its last record nor the voters.
     private void Tick()
     {
-        Node.Raft.Tick(NowMs);
-        Drain();
+        if (!_writes.IsWaiting)
+        {
+            Node.Raft.Tick(NowMs);
+            Drain();
+        }
     }
 
     /// <summary>Executes all pending effects of the Raft node.</summary>
     private void Drain()
     {
         Loop.CheckOwned();
-        while (!_context.HasFailed && Node.Raft.Next() is { } effect)
+        while (!_context.HasFailed && !_writes.IsWaiting && Node.Raft.Next() is { } effect)
         {
             Execute(effect);
         }
 
-        if (_wantsSync && !_isSyncing && !_context.HasFailed && !_isStopped)
+        if (_writes.IsWaiting)
+        {
+            // The effects of this wait too, but the brokers must look for the new controller now.
+            Node.Raft.StepDown(NowMs);
+            if (!Node.Raft.IsLeader)
+            {
+                StopLeading();
+            }
+        }
+
+        if (_wantsSync && !_isSyncing && !_writes.IsWaiting && !_context.HasFailed && !_isStopped)
         {
             BeginSync();
         }
 
         PublishStatus();
         NotifyIfReady();
-        if (!_context.HasFailed && !_isStopped)
+        if (!_context.HasFailed && !_isStopped && !_writes.IsWaiting)
         {
             _committed.Update();
             _follower?.FetchIfIdle();
@@ -339,7 +366,7 @@ public sealed class QuorumDriver
                 StoreState(effect.State!);
                 break;
             case RaftEffectKind.Append:
-                Node.Replica.Append(effect.Batch.Span, quorum: null, Loop.NowWallMs);
+                _writes.Run(() => Node.Replica.Append(effect.Batch.Span, quorum: null, Loop.NowWallMs));
                 break;
             case RaftEffectKind.Sync:
                 _wantsSync = true;
@@ -348,9 +375,7 @@ public sealed class QuorumDriver
                 BeginLeading();
                 break;
             case RaftEffectKind.StopLeading:
-                Node.Controller.Unload(ErrorCode.NotController);
-                VoterRequests.OnLeadershipLost();
-                _timers.Update();
+                StopLeading();
                 break;
             case RaftEffectKind.Commit:
                 Commit(effect.Offset);
@@ -384,6 +409,25 @@ public sealed class QuorumDriver
         Node.Controller.StateMachine.NowUs = Loop.NowUs;
         Node.Controller.BeginLoad(Node.StateLog.EndOffset);
         Node.Controller.EndLoad(Loop.NowWallMs);
+        _writes.Run(Activate);
+    }
+
+    private void StopLeading()
+    {
+        Node.Controller.Unload(ErrorCode.NotController);
+        VoterRequests.OnLeadershipLost();
+        _timers.Update();
+    }
+
+    private void Activate()
+    {
+        Node.Replica.Log.Rewind();
+        if (!Node.Raft.IsLeader)
+        {
+            return;
+        }
+
+        var earlierFailure = Node.StateLog.Failure;
         Node.Controller.Submit(
             new ControllerOperation<object>(
                 (stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision),
@@ -391,11 +435,12 @@ public sealed class QuorumDriver
             ),
             Loop.NowWallMs
         );
-        if (Node.StateLog.Failure is { } failure)
+        if (Node.StateLog.Failure is { } failure && failure != earlierFailure)
         {
-            Fail(failure);
+            throw failure;
         }
-        else if (LineageChanges.IsNeeded(Node.Controller.StateMachine.Image))
+
+        if (LineageChanges.IsNeeded(Node.Controller.StateMachine.Image))
         {
             // The timeline must precede the registrations. If the disk is full, the timer repeats the attempt.
             Node.Controller.Submit(new ControllerOperation<object>(LineageChanges.Decide, (_, _) => { }), Loop.NowWallMs);

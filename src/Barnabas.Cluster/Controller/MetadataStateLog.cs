@@ -27,6 +27,9 @@ public sealed class MetadataStateLog(RaftNode node, MetadataReplica replica) : I
     /// </summary>
     public IOException? Failure { get; private set; }
 
+    /// <summary>The error for which an earlier change of the log waits, or null. Appends fail with it.</summary>
+    public IOException? Obstacle { get; set; }
+
     /// <inheritdoc/>
     public StateLogAppend Append(ReadOnlySpan<MetadataRecord> records, long nowMs)
     {
@@ -37,7 +40,7 @@ public sealed class MetadataStateLog(RaftNode node, MetadataReplica replica) : I
 
         _bytes.Reset();
         MetadataBatches.Write(_bytes, node.EndOffset, node.LeaderEpoch, records, nowMs);
-        Failure = Write(records, nowMs);
+        Failure = Obstacle ?? Write(records, nowMs);
         if (Failure is not null)
         {
             return new StateLogAppend(ErrorCode.KafkaStorageError, -1);

@@ -22,11 +22,12 @@ internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartit
 /// Renames unwanted partition directories in batches that share a sync, and removes them later. Partition directories in an offline log
 /// directory are left for the next startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
+internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, BusyNames busy)
 {
     // A leader change waits for at most this many renames and one sync.
     private const int MaxBatch = 250;
     private const long RetryMs = 30_000;
+    private const long ShortageRetryMs = 1_000;
     private readonly Queue<(UnwantedDirectory Unwanted, Action? Done)> _queued = new();
     private readonly HashSet<ActionTimer> _removals = [];
     private bool _isScheduled;
@@ -143,26 +144,37 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             batch.Add((next.Unwanted, Rename(next.Unwanted), next.Done));
         }
 
-        foreach (var directory in batch.Where(entry => entry.Renamed is not null).Select(entry => entry.Unwanted.Directory).Distinct())
+        foreach (var renames in batch.Where(entry => entry.Renamed is not null).GroupBy(entry => entry.Unwanted.Directory))
         {
-            RunDiskOperation(directory, $"syncing {directory.Files.Path}", directory.Files.SyncRenames);
+            CompleteRenames(renames.Key, [.. renames.Select(entry => (entry.Unwanted, entry.Renamed!))]);
         }
 
-        foreach (var (unwanted, renamed, done) in batch)
+        // A name may be reused although the sync waits, because the creation of a log syncs the same directory.
+        batch.ForEach(entry => entry.Done?.Invoke());
+    }
+
+    // A crash must not restore a directory whose removal has begun.
+    private void CompleteRenames(ReplicaDirectory directory, List<(UnwantedDirectory Unwanted, string Path)> renames)
+    {
+        if (!RunDiskOperation(directory, $"syncing {directory.Files.Path}", directory.Files.SyncRenames))
         {
-            if (renamed is not null && unwanted.DeleteDelayMs is { } delayMs)
+            RunLater(ShortageRetryMs, () => CompleteRenames(directory, renames));
+            return;
+        }
+
+        foreach (var (unwanted, renamed) in renames)
+        {
+            if (unwanted.DeleteDelayMs is { } delayMs)
             {
-                RemoveLater(unwanted.Directory, renamed, delayMs);
+                RemoveLater(directory, renamed, delayMs);
             }
-            else if (renamed is not null)
+            else
             {
                 dependencies.Report(
                     $"{unwanted.Partition} is not assigned to this node, or is being copied again: its directory was renamed to {renamed}; "
                         + "delete it if its data is not needed"
                 );
             }
-
-            done?.Invoke();
         }
     }
 
@@ -171,7 +183,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     {
         var (directory, partition, path, delayMs) = unwanted;
         string? renamed = null;
-        RunDiskOperation(directory, delayMs is null ? $"marking {partition} as stray" : $"deleting {partition}", () =>
+        var hasEnded = RunDiskOperation(directory, delayMs is null ? $"marking {partition} as stray" : $"deleting {partition}", () =>
         {
             try
             {
@@ -188,10 +200,18 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
                 directory.Files.Remove(path);
             }
         });
+        if (!hasEnded)
+        {
+            // A new replica would adopt the files, or become a second copy in another log directory.
+            busy.Add(partition);
+            RunLater(ShortageRetryMs, () => Add(unwanted, () => busy.Release(partition)));
+        }
+
         return renamed;
     }
 
-    private void RunDiskOperation(ReplicaDirectory directory, string operation, Action action)
+    // Returns false if the operation has lacked a resource. Unless the caller repeats it, the next startup does.
+    private bool RunDiskOperation(ReplicaDirectory directory, string operation, Action action)
     {
         try
         {
@@ -199,6 +219,11 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             {
                 action();
             }
+        }
+        catch (ResourceExhaustedException e)
+        {
+            directory.Health.OnResourceExhausted(e);
+            return false;
         }
         catch (DiskAccessException e)
         {
@@ -215,6 +240,8 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         {
             directory.Health.Fail(operation, e);
         }
+
+        return true;
     }
 
     // Runs on the removal loop.
@@ -226,6 +253,11 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             {
                 directory.Files.Remove(path);
             }
+        }
+        catch (ResourceExhaustedException e)
+        {
+            directory.Health.OnResourceExhausted(e);
+            dependencies.Loop.Post(new ActionTask(() => RemoveLater(directory, path, ShortageRetryMs)));
         }
         catch (IOException e)
         {

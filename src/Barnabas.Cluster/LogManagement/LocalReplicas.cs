@@ -39,14 +39,18 @@ public sealed class LocalReplicas
     {
         _dependencies = dependencies;
         _rounds = new ChangeRounds(dependencies.Loop);
-        _disposal = new DirectoryDisposal(dependencies);
+        _disposal = new DirectoryDisposal(dependencies, _busy);
         Assignments = new DirectoryAssignments(dependencies, () => _image);
         Placer = new ReplicaPlacer(dependencies, Assignments, () => _image);
         _opener = new ReplicaOpener(this, _disposal, _busy, dependencies);
         Moves = new LocalMoves(this, _disposal, _busy, dependencies);
         foreach (var directory in dependencies.Directories.All)
         {
-            directory.Health.OutOfSpace = replica => Post(() => Rewind(replica, directory));
+            directory.Health.OutOfSpace = replica =>
+            {
+                var wasTruncating = replica.Log.IsTruncating;
+                Post(() => Rewind(replica, directory, wasTruncating));
+            };
             directory.Health.ReplicaFailed = replica => Post(() => ReportOffline(replica));
         }
     }
@@ -300,8 +304,8 @@ public sealed class LocalReplicas
         }
     }
 
-    // The disk filled up during an append. Rewind the log to its previous state and bring the replica back online.
-    private void Rewind(Replica replica, ReplicaDirectory directory)
+    // An append or a truncation has lacked a resource. Repair the log, and bring the replica back online.
+    private void Rewind(Replica replica, ReplicaDirectory directory, bool wasTruncating)
     {
         try
         {
@@ -309,13 +313,22 @@ public sealed class LocalReplicas
             if (directory.IsOnline && IsCurrent(replica))
             {
                 replica.Log.Rewind();
+                if (wasTruncating && replica.Log.RecoveryPoint >= replica.Log.LogEndOffset)
+                {
+                    // The checkpoint must precede the next flush, as in Replica.OnLogTruncated.
+                    replica.Shard.Maintenance.WriteRecoveryPoints(replica);
+                }
+
                 Replace(replica, replica.Log, directory);
             }
         }
         catch (ResourceExhaustedException e)
         {
             directory.Health.OnResourceExhausted(e);
-            _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
+            _dependencies.Loop.Timers.Set(
+                new ActionTimer(() => Rewind(replica, directory, wasTruncating)),
+                _dependencies.Loop.NowUs + RetryUs
+            );
             return;
         }
         catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))

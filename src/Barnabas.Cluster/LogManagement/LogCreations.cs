@@ -151,7 +151,7 @@ internal sealed class LogCreations(
         try
         {
             var directory = planned[0].Directory;
-            return directory.Health.Failure is { } failure
+            return (directory.Health.Failure ?? directory.Health.CheckpointShortage) is { } failure
                 ? (planned, null, failure)
                 : (planned, [.. directory.Files.CreateLogs([.. planned.Select(p => p.Log)], lane.Loop.NowWallMs).Select(o => o.Log)], null);
         }

@@ -384,7 +384,7 @@ public sealed class MirrorLeader : ReplicaExtension
         }
         catch (IOException e)
         {
-            _replica.Shard.OnFailure(_replica, e);
+            _replica.Shard.OnWriteFailure(_replica, e);
             return;
         }
 

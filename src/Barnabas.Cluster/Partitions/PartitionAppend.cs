@@ -52,7 +52,21 @@ public sealed class PartitionAppend
     public bool IsHeld { get; internal set; }
 
     /// <summary>The result. The creator sets it for a batch that it rejects itself.</summary>
-    public ErrorCode Error { get; set; }
+    public ErrorCode Error
+    {
+        get;
+        set
+        {
+            field = value;
+            if (value != ErrorCode.None)
+            {
+                Pipeline?.OnFailed(this);
+            }
+        }
+    }
+
+    /// <summary>The client's other batches, or null if the creator waits for each result.</summary>
+    public IBatchPipeline? Pipeline { get; init; }
 
     /// <summary>Whether a broker forwards stored records, to which only a part of the topic's record policy applies.</summary>
     public bool IsForwarded { get; set; }

@@ -148,7 +148,7 @@ public sealed class PartitionShard
     }
 
     /// <summary>
-    /// Handles a failed write of staged batches. If the disk is only full, just this replica goes offline until its log is rewound.
+    /// Handles a failed write or truncation. If only a resource is exhausted, just this replica goes offline until its log is rewound.
     /// </summary>
     internal void OnWriteFailure(Replica replica, Exception error)
     {

@@ -44,6 +44,7 @@ public sealed class Replica
     private FirstSequences? _firstSequences;
     private LogView _publishedView;
     private long _highWatermark;
+    private long _writtenEnd;
     private bool _touched;
     private bool _isHandingOver;
     private volatile bool _isRecovering;
@@ -81,7 +82,7 @@ public sealed class Replica
             _firstSequences = replaced._firstSequences;
             _finalRejections = replaced._finalRejections;
             _isHandingOver = replaced._isHandingOver;
-            var end = replaced._publishedView.LogEndOffset;
+            var end = replaced._writtenEnd;
             HasInheritedAppends = state.IsLeader && !LeaderTerm.Begins(replaced.State, state) && log.LogEndOffset >= end;
             if (HasInheritedAppends)
             {
@@ -98,6 +99,7 @@ public sealed class Replica
         highWatermark = log.Missing is null ? highWatermark : Math.Max(highWatermark, log.View.HighWatermark);
         _highWatermark = Math.Clamp(highWatermark, log.View.LocalLogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
+        _writtenEnd = log.LogEndOffset;
         _publishedView = _log.Publish(_highWatermark);
         Extensions = Extensions.WithConfigured(this);
         _isRecovering =
@@ -325,7 +327,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
-        if (!CanAppend(part) || !CanJoinTransaction(part) || !Extensions.Admit(part))
+        if (!CanAppend(part) || !CanJoinTransaction(part) || !KeepsOrder(part) || !Extensions.Admit(part))
         {
             return;
         }
@@ -376,7 +378,7 @@ public sealed class Replica
 
     /// <summary>Returns whether a part's batch is written, so that the replica that is replacing this one will have it.</summary>
     internal bool SurvivesFailure(PartitionAppend part) =>
-        _switch is { HasEnded: false } && part.LastOffset >= 0 && part.LastOffset < _publishedView.LogEndOffset;
+        _switch is { HasEnded: false } && part.LastOffset >= 0 && part.LastOffset < _writtenEnd;
 
     /// <summary>Cancels a wait. Returns false if the part has already completed.</summary>
     internal bool Unpark(PartitionAppend part) => _parked.Remove(part);
@@ -549,6 +551,7 @@ public sealed class Replica
         try
         {
             Shard.Health.Write(_log, Shard.Loop);
+            _writtenEnd = _log.LogEndOffset;
             _log.ApplyProducerReset(Shard.Loop.NowWallMs);
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
@@ -694,7 +697,7 @@ public sealed class Replica
             // The checkpointed recovery point may be beyond the new log end, so after a power failure recovery would trust unflushed
             // records. Recovery trusts a segment only if it has index files, and the flush that writes them is queued after this
             // checkpoint.
-            Shard.Maintenance.WriteRecoveryPoints();
+            Shard.Maintenance.WriteRecoveryPoints(this);
         }
 
         WakeReaders();
@@ -832,6 +835,23 @@ public sealed class Replica
         {
             part.Reject(ErrorCode.OutOfOrderSequenceNumber);
             part.LogStartOffset = View.LogStartOffset;
+            return false;
+        }
+
+        return true;
+    }
+
+    // The log accepts any sequence number from a producer that it does not know, and would then reject the retry of an overtaken batch.
+    // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka if the earlier batch is in fact stored.
+    private bool KeepsOrder(PartitionAppend part)
+    {
+        if (
+            part is { Header.HasProducerId: true, Pipeline: { } pipeline }
+            && !_log.HasProducer(part.Header.ProducerId)
+            && !pipeline.TryAdmit(part)
+        )
+        {
+            part.Reject(ErrorCode.NotEnoughReplicas, "An earlier batch of this producer has failed; retry both in order.");
             return false;
         }
 

@@ -20,7 +20,6 @@ internal sealed class ReplicaFlushes(Replica replica)
     private int _journalSyncs;
     private long _journalSyncEnd,
         _nextDirectoryCheckUs;
-    private int _deletes;
     private bool _isDue;
     private ActionTimer? _timer;
 
@@ -64,6 +63,7 @@ internal sealed class ReplicaFlushes(Replica replica)
         else if (!_isRunning && (includesActive || Log.HasFlushWork))
         {
             _isRunning = true;
+            Log.JobCount++;
             _isDue &= !includesActive;
             SetCounted(isAwaited);
             replica.Shard.Maintenance.Flush(replica, includesActive);
@@ -93,24 +93,25 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>
     /// Whether a job is using the log's files. Such a job could recreate indexes and snapshots that a truncation removes.
     /// </summary>
-    public bool HasJobs => _isRunning || _deletes > 0 || _journalSyncs > 0;
+    public bool HasJobs => Log.JobCount > 0 || _journalSyncs > 0;
 
     /// <summary>Called when a flush completes.</summary>
     public void OnFlushEnded()
     {
         _isRunning = false;
+        Log.JobCount--;
         SetCounted(false);
     }
 
     /// <summary>Counts a segment deletion job, if there is one, and returns it.</summary>
     public DeleteJob? OnDeleteStarted(DeleteJob? job)
     {
-        _deletes += job is null ? 0 : 1;
+        Log.JobCount += job is null ? 0 : 1;
         return job;
     }
 
     /// <summary>Called when a deletion job has renamed its files.</summary>
-    public void OnDeleteEnded() => _deletes--;
+    public void OnDeleteEnded() => Log.JobCount--;
 
     /// <summary>Cancels the flush timer when the log goes offline.</summary>
     public void Stop()

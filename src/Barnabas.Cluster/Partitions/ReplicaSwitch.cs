@@ -50,7 +50,14 @@ public sealed class ReplicaSwitch
 
     /// <summary>Ends a replica's switch, if it has one that has not ended. Thread-safe.</summary>
     internal static void End(Replica replica, Replica? successor) =>
-        replica.Shard.Loop.Post(new ActionTask(() => replica.Switch?.End(successor)));
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                // This may still be the turn whose write has failed. The appends that it has stored must be parked first.
+                replica.Shard.EndTurn();
+                replica.Switch?.End(successor);
+            })
+        );
 
     /// <summary>Ends a move's switch, unless it awaits a rewind. Only parked appends wait for that. Thread-safe.</summary>
     internal static void EndMove(Replica source) =>

@@ -55,7 +55,10 @@ public sealed class MetadataLog
     public LogView View => _log.View;
 
     /// <summary>The offset of the next record.</summary>
-    public long EndOffset => _log.LogEndOffset;
+    public long EndOffset => _log.View.LogEndOffset;
+
+    /// <summary>Whether a change was interrupted. The log must then not be flushed or trimmed before <see cref="Rewind"/>.</summary>
+    public bool NeedsRewind => _log.IsFailed;
 
     /// <summary>The first offset that is still in the log.</summary>
     public long StartOffset => _log.View.LogStartOffset;
@@ -183,9 +186,10 @@ public sealed class MetadataLog
 
     /// <summary>Appends complete batches unchanged, with their own offsets and epochs.</summary>
     /// <exception cref="MalformedException">The batches are corrupt or do not continue the log. Nothing was appended.</exception>
-    /// <exception cref="ResourceExhaustedException">The disk is full. The log is unchanged and remains usable.</exception>
+    /// <exception cref="ResourceExhaustedException">Nothing was appended. See <see cref="NeedsRewind"/>.</exception>
     public unsafe void Append(ReadOnlySpan<byte> batches, long nowMs)
     {
+        Rewind();
         fixed (byte* bytes = batches)
         {
             var error = IsContiguous(batches, EndOffset)
@@ -248,18 +252,20 @@ public sealed class MetadataLog
             : local.StartOffset;
     }
 
-    /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks.</summary>
+    /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks, and may be repeated.</summary>
     public void TruncateTo(long offset)
     {
+        Rewind();
         _log.TruncateTo(offset);
 
         // One entry can cover several batches, some of which survive the truncation, so every entry keeps its full size.
         _uncommitted = new(_uncommitted.Select(batch => batch with { EndOffset = Math.Min(batch.EndOffset, EndOffset) }));
     }
 
-    /// <summary>Discards the log and restarts it at a snapshot's end offset. Blocks.</summary>
+    /// <summary>Discards the log and restarts it at a snapshot's end offset. Blocks, and may be repeated.</summary>
     public void ResetTo(long offset, long nowMs)
     {
+        Rewind();
         _log.TruncateFully(offset, nowMs);
         _uncommitted.Clear();
     }
@@ -308,6 +314,16 @@ public sealed class MetadataLog
             : null;
     }
 
+    /// <summary>Removes the remains of a failed append, or completes a failed truncation, if there is one. Blocks.</summary>
+    /// <exception cref="ResourceExhaustedException">The call must be repeated.</exception>
+    public void Rewind()
+    {
+        if (NeedsRewind)
+        {
+            _log.Rewind();
+        }
+    }
+
     /// <summary>Flushes and closes the log. Blocks.</summary>
     public void Close() => _log.Close();
 
@@ -323,19 +339,6 @@ public sealed class MetadataLog
         catch (ResourceExhaustedException)
         {
             // Appends continue in the space that is already reserved, and the next append tries to extend the reserve again.
-        }
-    }
-
-    // A partial batch that cannot be removed would be read at the next startup, so nothing may be appended after it.
-    private void Rewind()
-    {
-        try
-        {
-            _log.Rewind();
-        }
-        catch (ResourceExhaustedException e)
-        {
-            throw new IOException(e.Message, e);
         }
     }
 

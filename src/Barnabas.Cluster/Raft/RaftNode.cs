@@ -270,7 +270,7 @@ public sealed class RaftNode
     /// <summary>Called after the leader's snapshot has replaced the log.</summary>
     public void OnSnapshotLoaded(SnapshotId snapshot)
     {
-        Check.That(_role is FollowerRole && snapshot.EndOffset > HighWatermark);
+        Check.That(!IsLeader && snapshot.EndOffset > HighWatermark);
         EndOffset = StoredOffset = snapshot.EndOffset;
         LastEpoch = snapshot.Epoch;
         Commit(snapshot.EndOffset);
@@ -309,6 +309,15 @@ public sealed class RaftNode
     {
         Check.That(IsLeader && count > 0);
         Grow(count);
+    }
+
+    /// <summary>Ends this node's leadership, if it has it and another voter could take it.</summary>
+    public void StepDown(long nowMs)
+    {
+        if (_role is LeaderRole leader && Voters.Voters.Any(voter => voter.Key.Id != SelfId))
+        {
+            leader.StepDown(nowMs);
+        }
     }
 
     /// <summary>Leaves the quorum permanently, at shutdown or after a disk failure.</summary>

@@ -17,6 +17,7 @@ public sealed class SnapshotDownload : IDisposable
         _part;
     private readonly IDiskFile _file;
     private long _sizeBytes;
+    private bool _isRenamed;
 
     /// <summary>Starts a download into the metadata log's directory.</summary>
     public SnapshotDownload(IDisk disk, string directory, SnapshotId id)
@@ -51,7 +52,7 @@ public sealed class SnapshotDownload : IDisposable
     /// </summary>
     /// <exception cref="MalformedException">The chunk does not continue the file, or the result is not a valid snapshot. Restart the
     /// download.</exception>
-    /// <exception cref="ResourceExhaustedException">The disk is full. Nothing has changed, and the call may be retried.</exception>
+    /// <exception cref="ResourceExhaustedException">The call must be repeated, or the download disposed.</exception>
     public void WriteChunk(FetchSnapshotResponse.PartitionSnapshot chunk)
     {
         Check.That(!IsDone);
@@ -68,10 +69,16 @@ public sealed class SnapshotDownload : IDisposable
             throw new MalformedException($"the leader's response does not continue the snapshot {Id.FileName} at byte {Position}");
         }
 
-        _file.Write(bytes, Position);
-        if (Position + bytes.Length == chunk.Size)
+        if (!_isRenamed)
         {
-            Finish();
+            _file.Write(bytes, Position);
+            _isRenamed = Position + bytes.Length == chunk.Size && TryRenameToFinal();
+        }
+
+        if (_isRenamed)
+        {
+            SnapshotWriter.SyncFinalName(_disk, _directory);
+            IsDone = true;
         }
 
         _sizeBytes = chunk.Size;
@@ -108,7 +115,8 @@ public sealed class SnapshotDownload : IDisposable
         };
     }
 
-    private void Finish()
+    // Returns false if the snapshot has a conflict.
+    private bool TryRenameToFinal()
     {
         if (!new SnapshotFiles(_disk, _directory).IsComplete(Path.GetFileName(_part)))
         {
@@ -118,11 +126,11 @@ public sealed class SnapshotDownload : IDisposable
         Conflict = Validate?.Invoke(ReadImage());
         if (Conflict is not null)
         {
-            return;
+            return false;
         }
 
         _file.Sync();
         SnapshotWriter.RenameToFinal(_disk, _directory, Id.FileName);
-        IsDone = true;
+        return true;
     }
 }

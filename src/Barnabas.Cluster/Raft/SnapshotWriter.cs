@@ -79,6 +79,7 @@ public sealed class SnapshotWriter : IDisposable
         }
 
         RenameToFinal(disk, directory, name);
+        SyncFinalName(disk, directory);
     }
 
     /// <summary>Renames a complete, durable partial file to its final name.</summary>
@@ -88,6 +89,11 @@ public sealed class SnapshotWriter : IDisposable
         disk.SetReadOnly(part);
         FaultPoint.Here("snapshot.before-rename");
         disk.Rename(part, Path.Join(directory, name));
+    }
+
+    /// <summary>Makes <see cref="RenameToFinal"/> durable.</summary>
+    internal static void SyncFinalName(IDisk disk, string directory)
+    {
         FaultPoint.Here("snapshot.before-directory-sync");
         disk.SyncDirectory(directory);
         FaultPoint.Here("snapshot.stored");

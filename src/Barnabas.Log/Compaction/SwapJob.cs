@@ -18,8 +18,8 @@ public sealed class SwapJob
     private readonly IDisk _disk;
     private readonly CleanedGroup _group;
     private readonly Segment[] _markers;
+    private readonly ResumableSteps _steps;
     private int _state;
-    private long? _markedNextOffset;
 
     /// <summary>Retains the segments whose transaction markers must be synced before the swap.</summary>
     internal SwapJob(IDisk disk, CleanedGroup group, Segment[] markers)
@@ -27,6 +27,7 @@ public sealed class SwapJob
         _disk = disk;
         _group = group;
         _markers = markers;
+        _steps = new ResumableSteps(PlanRenames());
         Array.ForEach(markers, segment => segment.Lease.Retain());
     }
 
@@ -45,7 +46,7 @@ public sealed class SwapJob
         var state = Ended;
         try
         {
-            RenameFiles();
+            _steps.Run();
         }
         catch (ResourceExhaustedException)
         {
@@ -96,22 +97,44 @@ public sealed class SwapJob
         }
     }
 
-    private void RenameFiles()
+    private Action[] PlanRenames()
     {
-        DeleteLeftovers();
-        _markedNextOffset ??= _group.Old[^1].SealMarker?.NextOffset;
-        SealMarker.Remove(_group.Old);
+        long? markedNextOffset = null;
+        return
+        [
+            DeleteLeftovers,
+            () => markedNextOffset = _group.Old[^1].SealMarker?.NextOffset,
+            () => SealMarker.Remove(_group.Old),
+            // The markers that compaction relied on must be durable before any record is deleted because of them.
+            () => Array.ForEach(_markers, segment => segment.Data.Sync()),
+            () => RenameNewFiles("compact.before-swap-name", SegmentNames.Cleaned, SegmentNames.Swap),
+            () => SyncNames("compact.before-swap-is-durable"),
+            RenameOldFiles,
+            () => RenameNewFiles("compact.before-final-name", SegmentNames.Swap, ""),
+            () => SyncNames("compact.before-names-are-durable"),
+            () =>
+            {
+                if (markedNextOffset is { } nextOffset)
+                {
+                    SealMarker.Create(_group.New, nextOffset);
+                }
+            },
+        ];
+    }
 
-        // The markers that compaction relied on must be durable before any record is deleted because of them.
-        Array.ForEach(_markers, segment => segment.Data.Sync());
+    // The data file is renamed first. While a data file has the .swap suffix, recovery deletes the indexes that have their final names,
+    // because it assumes that they belong to the old segments.
+    private void RenameNewFiles(string faultPoint, string from, string to)
+    {
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
-            FaultPoint.Here("compact.before-swap-name");
-            Rename(_group.New.GetPath(suffix), SegmentNames.Cleaned, SegmentNames.Swap);
+            FaultPoint.Here(faultPoint);
+            Rename(_group.New.GetPath(suffix), from, to);
         }
+    }
 
-        FaultPoint.Here("compact.before-swap-is-durable");
-        _disk.SyncDirectory(Directory);
+    private void RenameOldFiles()
+    {
         for (var i = _group.Old.Length - 1; i >= 0; i--)
         {
             // The data file is renamed last. While it exists, recovery deletes the segment's other files with it.
@@ -126,21 +149,12 @@ public sealed class SwapJob
                 Rename(_group.Old[i].GetPath(SegmentNames.ProducerSnapshot), "", SegmentNames.Deleted);
             }
         }
+    }
 
-        // The data file is renamed first. While a data file has the .swap suffix, recovery deletes the indexes that have their final names,
-        // because it assumes that they belong to the old segments.
-        foreach (var suffix in SegmentNames.SegmentSuffixes)
-        {
-            FaultPoint.Here("compact.before-final-name");
-            Rename(_group.New.GetPath(suffix), SegmentNames.Swap, "");
-        }
-
-        FaultPoint.Here("compact.before-names-are-durable");
+    private void SyncNames(string faultPoint)
+    {
+        FaultPoint.Here(faultPoint);
         _disk.SyncDirectory(Directory);
-        if (_markedNextOffset is { } nextOffset)
-        {
-            SealMarker.Create(_group.New, nextOffset);
-        }
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Recovery;
+using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Directories;
 
@@ -46,9 +47,18 @@ internal static class LogCreation
             opened.ForEach(log => log.Log.Abandon());
 
             // The retry may choose another log directory, and the next startup would then find each partition twice.
-            Array.ForEach(e is ResourceExhaustedException ? added : [], disk.DeleteDirectory);
+            Array.ForEach(e is ResourceExhaustedException ? added : [], path => Remove(disk, path, startOffset));
             throw;
         }
+    }
+
+    // The files are deleted by name, because listing them needs a descriptor.
+    private static void Remove(IDisk disk, string path, long startOffset)
+    {
+        disk.Delete(SegmentNames.GetPath(path, startOffset, SegmentNames.Data));
+        disk.Delete(Path.Join(path, SegmentNames.PartitionMetadata));
+        disk.Delete(Path.Join(path, SegmentNames.PartitionMetadata + SyncBatch.Temporary));
+        disk.DeleteDirectory(path);
     }
 
     private static void CreateDirectories(IDisk disk, string root, IEnumerable<(string Path, Uuid TopicId)> partitions)

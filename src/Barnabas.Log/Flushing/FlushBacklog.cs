@@ -10,7 +10,10 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
 {
     private const int MaxSealedPerJob = 8;
     private readonly List<Segment> _sealed = [];
-    private readonly List<(long Offset, byte[] Bytes)> _snapshots = [];
+    private readonly List<PendingSnapshot> _snapshots = [];
+
+    // Unlike the list above, this one keeps the snapshots that jobs have taken. Null until the first snapshot.
+    private List<PendingSnapshot>? _unwritten;
     private bool _epochsChanged;
     private bool _directoryChanged;
     private bool _wasTruncated;
@@ -52,7 +55,33 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
 
     internal void AddSealed(Segment segment) => _sealed.Add(segment);
 
-    internal void AddSnapshot(long offset, byte[] bytes) => _snapshots.Add((offset, bytes));
+    internal void AddSnapshot(long offset, byte[] bytes)
+    {
+        _snapshots.Add(new PendingSnapshot(offset, bytes));
+        _unwritten?.RemoveAll(static snapshot => snapshot.Bytes is null);
+        (_unwritten ??= []).Add(_snapshots[^1]);
+    }
+
+    /// <summary>Returns the latest snapshot that has no file yet, as on a full disk, or null.</summary>
+    internal (long Offset, byte[] Bytes)? FindUnwrittenSnapshot()
+    {
+        (long Offset, byte[] Bytes)? latest = null;
+        foreach (var snapshot in _unwritten ?? [])
+        {
+            if (snapshot.Bytes is { } bytes && snapshot.Offset >= (latest?.Offset ?? 0))
+            {
+                latest = (snapshot.Offset, bytes);
+            }
+        }
+
+        return latest;
+    }
+
+    internal void DropSnapshotsAbove(long offset)
+    {
+        _snapshots.RemoveAll(snapshot => snapshot.Offset > offset);
+        _unwritten?.RemoveAll(snapshot => snapshot.Offset > offset);
+    }
 
     /// <summary>Returns the number of leading segments that have no pending flush.</summary>
     internal int CountFlushed(ReadOnlySpan<Segment> segments)
@@ -76,7 +105,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     internal void OnTruncated(Segment[] segments, long logEnd)
     {
         _sealed.RemoveAll(segment => !segments.Contains(segment));
-        _snapshots.RemoveAll(snapshot => snapshot.Offset > logEnd);
+        DropSnapshotsAbove(logEnd);
         _epochsChanged = true;
         _directoryChanged = true;
         _wasTruncated = true;

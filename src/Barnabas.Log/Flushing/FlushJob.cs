@@ -46,8 +46,8 @@ public sealed class FlushJob
     /// </summary>
     internal bool DeletesActiveIndexes { get; init; }
 
-    /// <summary>Producer snapshots by offset.</summary>
-    internal (long Offset, byte[] Bytes)[] Snapshots { get; init; } = [];
+    /// <summary>The producer snapshots to write.</summary>
+    internal PendingSnapshot[] Snapshots { get; init; } = [];
 
     /// <summary>The leader epoch history, if it changed.</summary>
     internal LeaderEpochs? Epochs { get; init; }
@@ -145,10 +145,15 @@ public sealed class FlushJob
             Active.Data.Sync();
         }
 
-        foreach (var (offset, bytes) in Snapshots)
+        foreach (var snapshot in Snapshots.Where(snapshot => snapshot.Bytes is not null))
         {
             FaultPoint.Here("flush.before-snapshot");
-            SmallFile.WriteAndRename(_disk, SegmentNames.GetPath(_directory, offset, SegmentNames.ProducerSnapshot), bytes);
+            SmallFile.WriteAndRename(
+                _disk,
+                SegmentNames.GetPath(_directory, snapshot.Offset, SegmentNames.ProducerSnapshot),
+                snapshot.Bytes
+            );
+            snapshot.OnWritten();
         }
 
         if (Epochs is not null)

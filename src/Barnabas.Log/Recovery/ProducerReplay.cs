@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Producers;
@@ -13,7 +14,8 @@ internal static class ProducerReplay
     /// Invalid snapshots are deleted, removed from <paramref name="snapshots"/> and reported to <paramref name="onInvalid"/>. Without that
     /// list, the directory is read. Replayed abort markers are reported to <paramref name="onAborted"/>. No producer expires here: the wall
     /// clock may have jumped while the log was closed, and a producer that received no response retries with its old sequence.
-    /// All producers are forgotten at <paramref name="resetOffset"/>, unless it is -1.
+    /// All producers are forgotten at <paramref name="resetOffset"/>, unless it is -1. An <paramref name="unwritten"/> snapshot counts as a
+    /// file: after retention, it can be the only trace of a producer.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
@@ -23,12 +25,20 @@ internal static class ProducerReplay
         long resetOffset,
         List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
-        Action<string>? onInvalid = null
+        Action<string>? onInvalid = null,
+        (long Offset, byte[] Bytes)? unwritten = null
     )
     {
         var states = new ProducerStates();
         snapshots ??= FindSnapshots(disk.List(segments[0].Directory));
         var from = LoadSnapshot(disk, segments[0], snapshots, maxSnapshotOffset, states, onInvalid);
+        if (unwritten is var (offset, bytes) && offset >= Math.Max(from, segments[0].BaseOffset))
+        {
+            Check.That(offset <= maxSnapshotOffset);
+            var restored = new ProducerStates();
+            (states, from) = ProducerSnapshot.TryLoad(bytes, offset, restored) ? (restored, offset) : (states, from);
+        }
+
         if (from <= resetOffset && resetOffset <= endOffset)
         {
             Replay(segments, from, resetOffset, states, onAborted);

@@ -66,9 +66,10 @@ internal sealed class Segment
     internal int IndexedBytes { get; set; } = -1;
 
     /// <summary>
-    /// The size to which a truncation has cut the file, or null. A repetition of that truncation must not extend the file. Owner only.
+    /// The size and the end offset to which a truncation has cut the file, or null. A repetition of that truncation no longer finds the
+    /// removed batches. Owner only.
     /// </summary>
-    internal int? TruncatedSize { get; set; }
+    internal (int Size, long EndOffset)? TruncatedTo { get; set; }
 
     /// <summary>The marker that a flush, a truncation or a deletion must delete, or null. Set before the segment is sealed.</summary>
     internal RollMarker? RollMarker { get; set; }

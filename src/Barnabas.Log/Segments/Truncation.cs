@@ -10,7 +10,7 @@ internal static class Truncation
 
     /// <summary>
     /// Truncates before the batch that contains <paramref name="offset"/>. Later segments are deleted newest first, so that a crash leaves
-    /// no gap. Their files stay open for the caller to release.
+    /// no gap. Their files stay open for the caller to release. It may be repeated after it has failed.
     /// </summary>
     internal static Result Truncate(IDisk disk, Segment[] segments, long offset)
     {
@@ -29,8 +29,12 @@ internal static class Truncation
 
         var segment = segments[keep];
         segment.LoadIndexes(); // The index files are deleted below.
-        var position = segment.FindPosition(offset, segment.TruncatedSize ?? segment.SizeBytes, mayRead: true);
-        var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
+        var position = segment.FindPosition(offset, segment.TruncatedTo?.Size ?? segment.SizeBytes, mayRead: true);
+        var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(
+            segment,
+            position,
+            Math.Min(offset, segment.TruncatedTo?.EndOffset ?? offset)
+        );
         // TruncateAt reads the indexes, so it must run before their files are deleted.
         var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset);
         active.MissingBefore = segment.MissingBefore;
@@ -50,46 +54,52 @@ internal static class Truncation
         disk.SyncDirectory(segment.Directory);
         FaultPoint.Here("truncate.before-cut");
         segment.Data.Truncate(position);
-        segment.TruncatedSize = position;
+        segment.TruncatedTo = (position, logEnd);
         FaultPoint.Here("truncate.before-sync");
         segment.Data.Sync();
         return new Result([.. segments[..keep], active], logEnd);
     }
 
-    /// <summary>
-    /// Replaces all segments with an empty one. After a crash at any point, recovery finds either the old log below the new base offset or
-    /// the new segment. It never finds an empty log at offset 0, which would reuse offsets. The deleted files stay open for the caller to
-    /// release.
-    /// </summary>
+    /// <summary>Runs the steps of <see cref="PlanRestart"/>, and returns the new segment.</summary>
     internal static Segment Restart(IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
     {
-        DeleteSnapshotsAbove(disk, directory, -1); // The producer snapshots describe the old log.
-        var segments = old.LogEnd > baseOffset ? Truncate(disk, old.Segments, baseOffset).Segments : old.Segments;
-        FaultPoint.Here("start-over.before-create");
-        var newSegment = CreateSegment(disk, directory, baseOffset, nowMs);
-        if (segments.Length == 0)
-        {
-            return newSegment;
-        }
+        Segment? created = null;
+        new ResumableSteps(PlanRestart(disk, directory, old, baseOffset, nowMs, segment => created = segment)).Run();
+        return created!;
+    }
 
-        // An empty segment at the same offset keeps its files.
-        newSegment.IndexedBytes = segments[^1].BaseOffset == baseOffset ? segments[^1].IndexedBytes : -1;
-        FaultPoint.Here("start-over.before-create-is-durable");
-        disk.SyncDirectory(directory);
+    /// <summary>
+    /// Returns the repeatable steps that replace all segments with an empty one. After a crash at any point, recovery finds either the old
+    /// log below the new base offset or the new segment. It never finds an empty log at offset 0, which would reuse offsets. The deleted
+    /// files stay open for the caller to release.
+    /// </summary>
+    internal static Action[] PlanRestart(
+        IDisk disk,
+        string directory,
+        (Segment[] Segments, long LogEnd) old,
+        long baseOffset,
+        long nowMs,
+        Action<Segment> onRestarted
+    )
+    {
+        var segments = old.Segments;
+        return
+        [
+            () => DeleteSnapshotsAbove(disk, directory, -1), // The producer snapshots describe the old log.
+            () => segments = old.LogEnd > baseOffset ? Truncate(disk, segments, baseOffset).Segments : segments,
+            () => ReplaceFiles(disk, directory, segments, baseOffset, nowMs),
+            () =>
+            {
+                var created = CreateSegment(disk, directory, baseOffset, nowMs);
+                if (segments is [.., var last])
+                {
+                    // An empty segment at the same offset keeps its files.
+                    created.IndexedBytes = last.BaseOffset == baseOffset ? last.IndexedBytes : -1;
+                }
 
-        SealMarker.Remove(segments);
-
-        // Segments are deleted oldest first, so that a crash leaves no gap. The deletions must be durable before the next append, or a
-        // power failure could restore the old log and its producers in front of the new records.
-        foreach (var segment in segments.Where(segment => segment.BaseOffset != baseOffset))
-        {
-            FaultPoint.Here("start-over.before-delete");
-            Delete(disk, segment);
-        }
-
-        FaultPoint.Here("start-over.before-delete-is-durable");
-        disk.SyncDirectory(directory);
-        return newSegment;
+                onRestarted(created);
+            },
+        ];
     }
 
     /// <summary>
@@ -145,6 +155,33 @@ internal static class Truncation
                 disk.Delete(Path.Join(directory, entry.Name));
             }
         }
+    }
+
+    private static void ReplaceFiles(IDisk disk, string directory, Segment[] segments, long baseOffset, long nowMs)
+    {
+        FaultPoint.Here("start-over.before-create");
+        if (segments.Length == 0)
+        {
+            return;
+        }
+
+        // The file is opened again at the end, so that an abandoned restart holds no descriptor.
+        CreateSegment(disk, directory, baseOffset, nowMs).Lease.Release();
+        FaultPoint.Here("start-over.before-create-is-durable");
+        disk.SyncDirectory(directory);
+
+        SealMarker.Remove(segments);
+
+        // Segments are deleted oldest first, so that a crash leaves no gap. The deletions must be durable before the next append, or a
+        // power failure could restore the old log and its producers in front of the new records.
+        foreach (var segment in segments.Where(segment => segment.BaseOffset != baseOffset))
+        {
+            FaultPoint.Here("start-over.before-delete");
+            Delete(disk, segment);
+        }
+
+        FaultPoint.Here("start-over.before-delete-is-durable");
+        disk.SyncDirectory(directory);
     }
 
     private static void Delete(IDisk disk, Segment segment)

@@ -80,37 +80,37 @@ public sealed class RemotePrefix
     }
 
     /// <summary>
-    /// Replaces the files of a log with this prefix and an empty segment, which it returns. A crash leaves a part of the old log, an empty
-    /// log at the start offset, or the new log. The segment moves by renames, because two segments would make the offsets between them look
-    /// like a gap without records. The old files stay open for the caller to release.
+    /// Returns the repeatable steps that replace the files of a log with this prefix and an empty segment. A crash leaves a part of the old
+    /// log, an empty log at the start offset, or the new log. The segment moves by renames, because two segments would make the offsets
+    /// between them look like a gap without records. The old files stay open for the caller to release.
     /// </summary>
-    internal Segment Install(IDisk disk, Segment[] segments, LeaderEpochs oldEpochs, long nowMs)
+    internal Action[] PlanInstallation(IDisk disk, Segment[] segments, LeaderEpochs oldEpochs, long nowMs, Action<Segment> onInstalled)
     {
         var directory = segments[0].Directory;
-        Truncation.Truncate(disk, segments, segments[0].BaseOffset);
+        var epochsPath = Path.Join(directory, SegmentNames.LeaderEpochs);
+        return
+        [
+            () => Truncation.Truncate(disk, segments, segments[0].BaseOffset),
+            // After a crash, an absent or earlier history would suggest that segments are missing before the start offset.
+            () => SmallFile.Replace(disk, epochsPath, oldEpochs.StartingAt(StartOffset).ToBytes()),
+            .. PlanMove(segments[0].BaseOffset, StartOffset),
+            () => Truncation.DeleteSnapshotsAbove(disk, directory, -1),
+            () => SmallFile.Replace(disk, epochsPath, Epochs.ToBytes()),
+            WriteProducers,
+            .. PlanMove(StartOffset, EndOffset),
+            () => onInstalled(Truncation.CreateSegment(disk, directory, EndOffset, nowMs)),
+        ];
 
-        // After a crash, an absent or earlier history would suggest that segments are missing before the start offset.
-        SmallFile.Replace(disk, Path.Join(directory, SegmentNames.LeaderEpochs), oldEpochs.StartingAt(StartOffset).ToBytes());
-        MoveSegment(segments[0].BaseOffset, StartOffset);
-        Truncation.DeleteSnapshotsAbove(disk, directory, -1);
-        SmallFile.Replace(disk, Path.Join(directory, SegmentNames.LeaderEpochs), Epochs.ToBytes());
-        if (_producerSnapshot is not null)
+        Action[] PlanMove(long from, long to) =>
+            from == to ? [] : [() => disk.Rename(GetDataPath(from), GetDataPath(to)), () => disk.SyncDirectory(directory)];
+
+        string GetDataPath(long offset) => SegmentNames.GetPath(directory, offset, SegmentNames.Data);
+
+        void WriteProducers()
         {
-            SmallFile.Replace(disk, SegmentNames.GetPath(directory, EndOffset, SegmentNames.ProducerSnapshot), _producerSnapshot);
-        }
-
-        MoveSegment(StartOffset, EndOffset);
-        return Truncation.CreateSegment(disk, directory, EndOffset, nowMs);
-
-        void MoveSegment(long from, long to)
-        {
-            if (from != to)
+            if (_producerSnapshot is not null)
             {
-                disk.Rename(
-                    SegmentNames.GetPath(directory, from, SegmentNames.Data),
-                    SegmentNames.GetPath(directory, to, SegmentNames.Data)
-                );
-                disk.SyncDirectory(directory);
+                SmallFile.Replace(disk, SegmentNames.GetPath(directory, EndOffset, SegmentNames.ProducerSnapshot), _producerSnapshot);
             }
         }
     }

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Journal;
 using Barnabas.Log.Retention;
+using Barnabas.Log.Tiering;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Corruption;
@@ -18,7 +19,7 @@ public sealed class InterruptedChangeTests
     public static TheoryData<string, bool, bool> Cases()
     {
         var cases = new TheoryData<string, bool, bool>();
-        foreach (var change in "append append-with-roll replicate roll expire truncate restart-inside restart-above".Split(' '))
+        foreach (var change in "append append-with-roll replicate roll expire truncate restart-inside restart-above install".Split(' '))
         {
             cases.Add(change, false, false);
             cases.Add(change, true, false);
@@ -85,20 +86,15 @@ public sealed class InterruptedChangeTests
             return false;
         }
 
+        do
+        {
+            Assert.True(actual.Log.IsFailed);
+        } while (!Succeeds(actual.Log.Rewind));
+
         if (IsTruncation(change))
         {
-            // A failed truncation is never rewound. The follower repeats it after the next startup.
-            disk.Before = null;
-            actual.ReopenAfterCrash(actual.Log.RecoveryPoint);
-            Apply(change, actual);
+            // The rewind undoes a write, but completes a truncation.
             Apply(change, expected);
-        }
-        else
-        {
-            do
-            {
-                Assert.True(actual.Log.IsFailed);
-            } while (!Succeeds(actual.Log.Rewind));
         }
 
         disk.Before = null;
@@ -129,7 +125,7 @@ public sealed class InterruptedChangeTests
         return fixture;
     }
 
-    private static bool IsTruncation(string change) => change is "truncate" or "restart-inside" or "restart-above";
+    private static bool IsTruncation(string change) => change is "truncate" or "restart-inside" or "restart-above" or "install";
 
     private static void AppendToJournal(LogFixture fixture)
     {
@@ -157,6 +153,7 @@ public sealed class InterruptedChangeTests
             "roll" => () => fixture.Log.Roll(fixture.NowMs),
             "expire" => () => fixture.Log.Delete(RetentionPlan.Create(fixture.Log.View, LogConfig.Default, long.MaxValue)!, fixture.NowMs),
             "truncate" => () => fixture.Log.TruncateTo(5),
+            "install" => () => fixture.Log.RestartAfter(RemotePrefix.CreateEmpty(20), fixture.NowMs),
             _ => () => fixture.Log.TruncateFully(change == "restart-inside" ? 5 : 20, fixture.NowMs),
         };
         apply();

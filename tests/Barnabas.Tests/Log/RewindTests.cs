@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
+using Barnabas.Log.Retention;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
 
@@ -83,6 +84,72 @@ public sealed class RewindTests
             var result = fixture.Append(1, Producer(sequence));
             Assert.Equal((ErrorCode.None, sequence, sequence < stored), (result.ErrorCode, result.BaseOffset, result.IsDuplicate));
         }
+    }
+
+    [Fact]
+    public void Producer_whose_batches_are_deleted_is_kept_although_the_disk_has_no_space_for_its_snapshot()
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        using var fixture = new LogFixture { Disk = disk };
+        fixture.Append(3, Producer(0));
+        var job = fixture.Log.Delete(RetentionPlan.Create(fixture.Log.View, LogConfig.Default, long.MaxValue)!, fixture.NowMs)!;
+        disk.Before = (call, path) => FailIf(call == "write", path);
+        Assert.Throws<DiskFullException>(job.Rename);
+        Assert.Throws<DiskFullException>(() => fixture.Append(2, Producer(3)));
+        disk.Before = null;
+        fixture.Log.Rewind();
+        job.Abandon();
+
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, fixture.Append(1, Producer(5)).ErrorCode);
+        Assert.True(fixture.Append(3, Producer(0)).IsDuplicate);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void View_is_published_although_no_file_can_be_read(bool isTrimmedInTransaction)
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        using var fixture = new LogFixture { Disk = disk };
+        fixture.Append(3, Producer(0) with { IsTransactional = isTrimmedInTransaction });
+        fixture.Append(3);
+        fixture.Append(3);
+        fixture.ReopenAfterCrash();
+        var failures = 0;
+        disk.BeforeRead = path => throw new ResourceExhaustedException($"open {path}: failure {++failures}", 24);
+        fixture.Log.Publish(6, leaderLogStartOffset: 4);
+        disk.BeforeRead = null;
+
+        var view = fixture.Log.View;
+        Assert.NotEqual(0, failures);
+        Assert.Equal((4, 6, isTrimmedInTransaction ? 0 : 6), (view.LogStartOffset, view.HighWatermark, view.LastStableOffset));
+        Assert.Equal(3, Assert.Single(LogFixture.ReadAll(view, 4, limit: ReadLimit.HighWatermark)).BaseOffset);
+    }
+
+    [Fact]
+    public void Interrupted_truncation_inside_a_batch_ends_before_that_batch()
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        using var fixture = new LogFixture { Disk = disk };
+        fixture.Append(3);
+        fixture.Append(3);
+        disk.Before = (call, path) => FailIf(call == "sync" && path.EndsWith(".log", StringComparison.Ordinal), path);
+        Assert.Throws<DiskFullException>(() => fixture.Log.TruncateTo(5));
+        disk.Before = null;
+        fixture.Log.Rewind();
+        Assert.Equal(3, fixture.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public void Interrupted_truncation_leaves_no_view_with_a_released_segment()
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        using var fixture = new LogFixture { Disk = disk };
+        fixture.Append(3);
+        fixture.Log.Roll(fixture.NowMs);
+        fixture.Append(3);
+        var listings = 0;
+        disk.Before = (call, path) => FailIf(call == "list" && ++listings > 1, path);
+        Assert.Throws<DiskFullException>(() => fixture.Log.TruncateTo(0));
+        Assert.Equal(0, fixture.Log.View.LogEndOffset);
     }
 
     [Fact]

@@ -38,7 +38,7 @@ internal sealed class ProduceHandler(
     BrokerTraffic? traffic = null
 ) : IRequestHandler
 {
-    private readonly WorkPool<ProduceOperation> _pool = new(pool => new ProduceOperation(pool, partitions, traffic));
+    private readonly WorkPool<ProduceOperation> _pool = CreatePool(partitions, new FailedBatches(clock), traffic);
     private readonly AppendValidator _validator = new(clock, validatesCompressedRecords);
     private uint _nextBackgroundLoop;
 
@@ -67,6 +67,9 @@ internal sealed class ProduceHandler(
             FinishInBackground(work);
         }
     }
+
+    private static WorkPool<ProduceOperation> CreatePool(PartitionFinder partitions, FailedBatches failed, BrokerTraffic? traffic) =>
+        new(pool => new ProduceOperation(pool, partitions, failed, traffic));
 
     private void FinishInBackground(ProduceOperation work)
     {
@@ -123,7 +126,7 @@ internal sealed class ProduceHandler(
                         : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
-                    part.Reject(error, denial);
+                    work.Reject(part, cursor, records, error, denial);
                     continue;
                 }
 

@@ -21,7 +21,12 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// The state of one Produce request from parsing to response. Pooled together with its parts, so that a request allocates nothing. Owned by
 /// the connection's loop until its parts are posted, and then by the shard that acknowledges last.
 /// </summary>
-internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, PartitionFinder partitions, BrokerTraffic? traffic) : AppendGroup
+internal sealed class ProduceOperation(
+    WorkPool<ProduceOperation> pool,
+    PartitionFinder partitions,
+    FailedBatches failed,
+    BrokerTraffic? traffic
+) : AppendGroup, IBatchPipeline
 {
     /// <summary>The first version that identifies topics by ID.</summary>
     public const short FirstVersionById = 13;
@@ -76,7 +81,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         }
         else
         {
-            part = new PartitionAppend();
+            part = new PartitionAppend { Pipeline = this };
         }
 
         part.Reset();
@@ -114,6 +119,30 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
     /// verified with the coordinator and posted again.
     /// </summary>
     public void EnableVerification(TransactionVerifier verifier) => _verifier = verifier;
+
+    /// <summary>Rejects the cursor's partition, whose batch has not been validated.</summary>
+    public void Reject(PartitionAppend part, in ProduceCursor cursor, ReadOnlySpan<byte> records, ErrorCode error, string? message)
+    {
+        part.Reject(error, message);
+        if (RecordBatchHeader.TryRead(records, out var header))
+        {
+            var topicId = part.Replica?.TopicId ?? (_request.ApiVersion >= FirstVersionById ? cursor.TopicId : default);
+            failed.Add(new(_request.Connection.Id, topicId, GetTopicName(part, cursor), cursor.Partition), header, error);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void OnFailed(PartitionAppend part)
+    {
+        // A batch that fails its validation has no parsed header.
+        if (RecordBatchHeader.TryRead(part.Batch.Span, out var header))
+        {
+            failed.Add(GetTarget(part.Replica!), header, part.Error);
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool TryAdmit(PartitionAppend part) => failed.TryAdmit(GetTarget(part.Replica!), part.Header);
 
     /// <summary>Posts every valid append to its shard, or responds immediately if there is none.</summary>
     public void Append() => Append(onlyHeld: false);
@@ -192,8 +221,8 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         var request = _request;
         if (_acks == 0)
         {
-            var failed = Parts.Find(p => p.Error != ErrorCode.None);
-            var reason = failed is null ? null : $"a Produce request with acks=0 failed with {failed.Error.ProtocolName()}";
+            var rejected = Parts.Find(p => p.Error != ErrorCode.None);
+            var reason = rejected is null ? null : $"a Produce request with acks=0 failed with {rejected.Error.ProtocolName()}";
             Clear();
             if (reason is null)
             {
@@ -222,6 +251,9 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         Clear();
         request.Complete();
     }
+
+    private ProduceTarget GetTarget(Replica replica) =>
+        new(_request.Connection.Id, replica.TopicId, replica.Partition.Topic, replica.Partition.Partition);
 
     private void RecordTraffic(BrokerTraffic counters)
     {

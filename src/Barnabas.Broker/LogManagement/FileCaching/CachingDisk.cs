@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Raft;
 
 namespace Barnabas.Broker.LogManagement.FileCaching;
 
@@ -46,6 +47,12 @@ internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = 
     /// <inheritdoc/>
     public IDiskFile OpenCached(string path, FileOpen mode)
     {
+        // The metadata log has few segments, and a node cannot postpone reading them.
+        if (Path.GetFileName(Path.GetDirectoryName(path.AsSpan())) is MetadataLog.DirectoryName)
+        {
+            return Open(path, mode);
+        }
+
         var file = Register(path);
         try
         {

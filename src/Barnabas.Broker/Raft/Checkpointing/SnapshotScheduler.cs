@@ -148,7 +148,7 @@ internal sealed class SnapshotScheduler
             deleteCount++;
         }
 
-        if (deleteCount == 0)
+        if (deleteCount == 0 || _context.Node.Replica.Log.NeedsRewind)
         {
             return false;
         }

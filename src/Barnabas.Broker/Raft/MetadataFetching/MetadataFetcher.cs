@@ -59,6 +59,7 @@ internal sealed class MetadataFetcher
 
     private readonly QuorumContext _context;
     private readonly MetadataExecutor _executor;
+    private readonly MetadataWriteRetry _writes;
     private readonly VoterAddresses _voterAddresses;
     private readonly Action _drain;
     private readonly QuorumPeers _peers;
@@ -78,10 +79,18 @@ internal sealed class MetadataFetcher
     private Comparison _comparison;
     private long _catchUpOffset = -1;
 
-    public MetadataFetcher(QuorumContext context, MetadataExecutor executor, QuorumPeers peers, VoterAddresses voterAddresses, Action drain)
+    public MetadataFetcher(
+        QuorumContext context,
+        MetadataExecutor executor,
+        MetadataWriteRetry writes,
+        QuorumPeers peers,
+        VoterAddresses voterAddresses,
+        Action drain
+    )
     {
         _context = context;
         _executor = executor;
+        _writes = writes;
         _voterAddresses = voterAddresses;
         _drain = drain;
         _peers = peers;
@@ -90,7 +99,7 @@ internal sealed class MetadataFetcher
             Authentication = peers.Credentials,
             Traffic = context.Counters.Traffic,
         };
-        _retryTimer = new LoopTimer(context.Loop, () => EndFetch(null));
+        _retryTimer = new LoopTimer(context.Loop, EndFetch);
         Search = new LeaderSearch(context, executor, peers);
     }
 
@@ -305,7 +314,7 @@ internal sealed class MetadataFetcher
         {
             _compared = null;
             _comparison = Comparison.Repeated;
-            EndFetch(null);
+            EndFetch();
         }
         else
         {
@@ -326,7 +335,7 @@ internal sealed class MetadataFetcher
         _compared = CurrentLeader;
         _leader = _target;
         _comparison = hasBatch || _comparison == Comparison.Repeated ? Comparison.Done : Comparison.Inconclusive;
-        EndFetch(null);
+        EndFetch();
     }
 
     private void Reject(string conflict)
@@ -335,7 +344,7 @@ internal sealed class MetadataFetcher
         TryNextServer();
     }
 
-    private void Append(ReadOnlySpan<byte> bytes, long highWatermark)
+    private void Append(byte[] bytes, long highWatermark)
     {
         var replica = _context.Node.Replica;
         var count = replica.Log.CountContinuing(bytes);
@@ -345,11 +354,26 @@ internal sealed class MetadataFetcher
             return;
         }
 
-        if (count > 0)
+        _writes.Run(() =>
         {
-            replica.Append(bytes[..count], Raft.Quorum, _context.Loop.NowWallMs);
-        }
+            // The leader can have changed before a repetition.
+            replica.Log.Rewind();
+            if (ConfirmLeader())
+            {
+                if (count > 0)
+                {
+                    replica.Append(bytes.AsSpan(0, count), Raft.Quorum, _context.Loop.NowWallMs);
+                }
 
+                OnAppended(highWatermark);
+            }
+        });
+        EndFetch();
+    }
+
+    private void OnAppended(long highWatermark)
+    {
+        var replica = _context.Node.Replica;
         _compared = CurrentLeader;
         _leader = _leader ?? _target;
         Search.OnLeader();
@@ -362,8 +386,6 @@ internal sealed class MetadataFetcher
             _catchUpOffset = highWatermark;
             replica.Commit(Raft.HighWatermark);
         }
-
-        EndFetch(null);
     }
 
     private void Truncate(int epoch, long endOffset)
@@ -377,17 +399,20 @@ internal sealed class MetadataFetcher
 
         _compared = null;
         _comparison = Comparison.Done;
-        _executor.PostExclusive(() =>
-            EndFetch(() =>
-            {
-                // A node that was elected in the meantime must keep the log that it was elected with.
-                if (ConfirmLeader())
-                {
-                    _context.Node.TruncateTo(offset);
-                }
-            })
-        );
+        ChangeLog(() => _context.Node.TruncateTo(offset));
     }
+
+    private void ChangeLog(Action change) =>
+        _executor.PostExclusive(() =>
+        {
+            // A node that was elected in the meantime must keep the log that it was elected with.
+            if (ConfirmLeader())
+            {
+                _writes.Run(change);
+            }
+
+            EndFetch();
+        });
 
     private void Download(SnapshotId id)
     {
@@ -480,15 +505,7 @@ internal sealed class MetadataFetcher
 
             _download = null;
             download.Dispose();
-            _executor.PostExclusive(() =>
-                EndFetch(() =>
-                {
-                    if (ConfirmLeader())
-                    {
-                        _context.Node.ResetToSnapshot(download.Id, _context.Loop.NowWallMs);
-                    }
-                })
-            );
+            ChangeLog(() => _context.Node.ResetToSnapshot(download.Id, _context.Loop.NowWallMs));
         });
     }
 
@@ -508,8 +525,9 @@ internal sealed class MetadataFetcher
         return true;
     }
 
-    // Records a response from the leader. Returns false if this node has since learned of another leader and must ignore the response.
-    private bool ConfirmLeader() => _followed == CurrentLeader && Raft.OnLeaderResponse(_followed.Epoch, _followed.Id, _context.NowMs);
+    // Records a response from the leader. Returns false if the response must be ignored, as after a change of the leader.
+    private bool ConfirmLeader() =>
+        !_writes.IsWaiting && _followed == CurrentLeader && Raft.OnLeaderResponse(_followed.Epoch, _followed.Id, _context.NowMs);
 
     private HostAndPort? FindAddress(int id) => id == Self.Id ? null : _voterAddresses.Find(id);
 
@@ -549,9 +567,8 @@ internal sealed class MetadataFetcher
         }
     }
 
-    private void EndFetch(Action? finalStep)
+    private void EndFetch()
     {
-        finalStep?.Invoke();
         _isFetching = false;
         _drain();
     }

@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
@@ -56,7 +57,15 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
 
-    internal MoveStage Stage { get; set; }
+    internal MoveStage Stage
+    {
+        get;
+        set
+        {
+            Check.That(value == field + 1 || value == MoveStage.Ended);
+            field = value;
+        }
+    }
 
     /// <summary>Called once with the result.</summary>
     internal Action<MoveResult>? Ended { get; set; }

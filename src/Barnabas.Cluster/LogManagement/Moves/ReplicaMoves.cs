@@ -102,7 +102,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return;
         }
 
-        if (!move.To.Health.FreeSpace.IsAvailable)
+        if (!move.To.Health.FreeSpace.IsAvailable || move.To.Health.CheckpointShortage is not null)
         {
             Schedule(RetryUs, () => Step(move));
             return;

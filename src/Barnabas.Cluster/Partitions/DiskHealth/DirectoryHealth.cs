@@ -30,6 +30,16 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// </summary>
     internal Action<Replica>? ReplicaFailed { get; set; }
 
+    /// <summary>
+    /// The error for which the checkpoints still name a removed log, or null. Meanwhile, no log is created, because one with that name
+    /// would inherit the offsets after a crash. Thread-safe.
+    /// </summary>
+    internal ResourceExhaustedException? CheckpointShortage
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The space available for appends.</summary>
     public DirectoryFreeSpace FreeSpace { get; } = new();
 

@@ -1,5 +1,6 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
@@ -61,6 +62,7 @@ public sealed class LogMaintenance
     private readonly MaintenanceQueue _jobs;
     private readonly Dictionary<Action, ActionTimer> _removals = [];
     private readonly List<Action> _removedLogCallbacks = [];
+    private readonly ActionTimer _checkpointRetry;
     private AgeClock? _ages;
 
     /// <summary>
@@ -74,6 +76,8 @@ public sealed class LogMaintenance
         _jobs = new MaintenanceQueue(loop, disk.Health, OnJobFailed);
         _intervals = intervals;
         _disk = disk;
+        _checkpointRetry = new ActionTimer(DropRemovedLogsFromCheckpoints);
+        _timers.Add(_checkpointRetry);
     }
 
     /// <summary>Starts the timers. Call once, from any thread.</summary>
@@ -157,7 +161,8 @@ public sealed class LogMaintenance
 
     /// <summary>
     /// Runs <paramref name="action"/> on the owning loop once no job or checkpoint refers to the abandoned log. Reusing the log's name any
-    /// earlier would let the new log inherit its checkpointed offsets. Thread-safe.
+    /// earlier would let the new log inherit its checkpointed offsets. A deletion must not wait for disk space, so the checkpoints may
+    /// instead have a <see cref="DirectoryHealth.CheckpointShortage"/>. Thread-safe.
     /// </summary>
     internal void AfterLogRemoved(PartitionLog log, Action action) =>
         Post(() =>
@@ -172,8 +177,8 @@ public sealed class LogMaintenance
             }
         });
 
-    /// <summary>Writes the recovery points before any job that is queued after this call. Thread-safe.</summary>
-    public void WriteRecoveryPoints() => Post(() => Guard(_disk.WriteRecoveryPoints));
+    /// <summary>Writes the recovery points before any later job of a truncated log, even if that must wait. Thread-safe.</summary>
+    internal void WriteRecoveryPoints(Replica truncated) => Enqueue(truncated, static () => { }, _disk.WriteRecoveryPoints);
 
     /// <summary>Writes the log start offsets. <paramref name="done"/> receives whether that succeeded. Thread-safe.</summary>
     internal void WriteLogStarts(Action<bool> done) =>
@@ -195,12 +200,28 @@ public sealed class LogMaintenance
     {
         Action[] callbacks = [.. _removedLogCallbacks];
         _removedLogCallbacks.Clear();
-        Guard(_disk.WriteRecoveryPoints);
-        Guard(_disk.WriteLogStarts);
-        Guard(_disk.WriteHighWatermarks);
-        Guard(_disk.WriteCleanerOffsets);
+        DropRemovedLogsFromCheckpoints();
         Array.ForEach(callbacks, action => action());
     }
+
+    private void DropRemovedLogsFromCheckpoints() =>
+        Guard(() =>
+        {
+            try
+            {
+                _disk.WriteRecoveryPoints();
+                _disk.WriteLogStarts();
+                _disk.WriteHighWatermarks();
+                _disk.WriteCleanerOffsets();
+                _disk.Health.CheckpointShortage = null;
+            }
+            catch (ResourceExhaustedException e)
+            {
+                _disk.Health.CheckpointShortage = e;
+                _loop.Timers.Set(_checkpointRetry, _loop.NowUs + FullCheckUs);
+                throw;
+            }
+        });
 
     private void ApplyRetention()
     {

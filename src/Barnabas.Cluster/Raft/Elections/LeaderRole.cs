@@ -149,7 +149,8 @@ internal sealed class LeaderRole : RaftRole
         }
     }
 
-    private void StepDown(long nowMs)
+    /// <summary>Ends the leadership, and lets the other voters elect a successor.</summary>
+    public void StepDown(long nowMs)
     {
         Resign();
         Node.TransitionTo(new UnattachedRole(Node, Node.State), nowMs);

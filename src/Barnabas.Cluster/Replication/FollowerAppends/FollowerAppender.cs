@@ -215,7 +215,7 @@ internal sealed class FollowerAppender(Replica replica)
         }
         catch (IOException e)
         {
-            replica.Shard.OnFailure(replica, e);
+            replica.Shard.OnWriteFailure(replica, e);
             return ErrorCode.KafkaStorageError;
         }
 

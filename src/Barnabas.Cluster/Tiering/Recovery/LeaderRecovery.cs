@@ -36,6 +36,9 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
 
     private Replica Replica => Owner.Replica;
 
+    // A mirror gets its transaction markers from its source.
+    private bool IsMirror => Replica.State.Config.FindSettings<MirrorTopicSettings>() is { IsReadOnly: true };
+
     /// <summary>Starts a round, or ends a recovery that must no longer wait, even if its call to the store hangs.</summary>
     public void Check()
     {
@@ -205,6 +208,9 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         {
             Owner.RecoveredStart = start;
             Replica.Touch();
+
+            // A shortage or a crash may have interrupted an earlier recovery.
+            AbortLostTransactions();
             End();
         }
     }
@@ -218,8 +224,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
             return;
         }
 
-        // The markers of the open transactions are lost, and no coordinator repeats them. A mirror gets them from its source.
-        var aborted = Replica.State.Config.FindSettings<MirrorTopicSettings>() is { IsReadOnly: true } ? [] : prefix.ListOpenTransactions();
+        var aborted = IsMirror ? [] : prefix.ListOpenTransactions();
         Tier.Warn(
             $"the leader of {Owner.Partition} has lost records. Its log ended at offset {Replica.View.LogEndOffset}, and continues after "
                 + $"tiered storage at offset {prefix.EndOffset}, with {Plural.Format(aborted.Count, "aborted transaction")}"
@@ -230,15 +235,28 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         }
         catch (IOException e)
         {
-            Replica.Shard.OnFailure(Replica, e);
+            Replica.Shard.OnWriteFailure(Replica, e);
             return;
         }
 
         Replica.Log.StartEpoch(Replica.State.LeaderEpoch);
         Replica.OnLogTruncated();
-        aborted.ForEach(Abort);
+        AbortLostTransactions();
         Replica.Flushes.FlushSoon();
         End();
+    }
+
+    // Only decided records are uploaded. The marker of a transaction that is open in them is therefore lost, and no coordinator repeats it.
+    private void AbortLostTransactions()
+    {
+        var view = Replica.View;
+        if (view.HasRemotePrefix && !IsMirror && Replica.Failure is null)
+        {
+            var lost = Replica
+                .DescribeProducers()
+                .Where(each => each.TransactionFirstOffset >= 0 && each.TransactionFirstOffset < view.FirstSegmentOffset);
+            lost.ToList().ForEach(Abort);
+        }
     }
 
     private void Abort(ProducerDescription producer)

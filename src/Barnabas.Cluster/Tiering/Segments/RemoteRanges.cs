@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Topics;
 using Barnabas.Log;
@@ -50,6 +51,7 @@ public sealed class RemoteRanges
         _all = [.. ranges];
         for (var i = _all.Length - 1; i >= 0; i--)
         {
+            Check.That(_all[i].Start < _all[i].End && (i == 0 || _all[i - 1].End <= _all[i].Start));
             var isContinued = i + 1 < _all.Length && _all[i + 1].Start == _all[i].End;
             _all[i] = _all[i] with { CoveredEnd = isContinued ? _all[i + 1].CoveredEnd : _all[i].End };
         }

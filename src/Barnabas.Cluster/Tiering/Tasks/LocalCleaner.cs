@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Objects;
@@ -51,7 +52,11 @@ internal sealed class LocalCleaner(TieredReplica owner)
 
                 if (retention is { Plan: { } plan, MissingSnapshot: null })
                 {
-                    Verify(view, ranges, plan.EndOffset, () => Delete(retention, view, config));
+                    Verify(view, ranges, plan.EndOffset, verifiedEnd =>
+                    {
+                        Check.That(plan.EndOffset <= verifiedEnd);
+                        Delete(retention, view, config);
+                    });
                     return;
                 }
 
@@ -62,7 +67,7 @@ internal sealed class LocalCleaner(TieredReplica owner)
                 else if (owner.IsLeader && ranges.EndOffset > view.LogEndOffset)
                 {
                     // Only a leader that has lost records has copies after its log. It uploads nothing, so no other task compares them.
-                    Verify(view, ranges, view.HighWatermark, EndRound);
+                    Verify(view, ranges, view.HighWatermark, _ => EndRound());
                     return;
                 }
 
@@ -88,8 +93,9 @@ internal sealed class LocalCleaner(TieredReplica owner)
         EndRound();
     }
 
-    // Fails the round unless the copies of the local records before an offset are intact and equal.
-    private void Verify(LogView view, RemoteRanges ranges, long endOffset, Action next)
+    // Fails the round unless the copies of the local records before an offset are intact and equal. Passes on the offset up to which the
+    // verified copies cover the local log.
+    private void Verify(LogView view, RemoteRanges ranges, long endOffset, Action<long> next)
     {
         var copies = ranges.Between(view.LocalLogStartOffset, view.HighWatermark).ToArray();
         var (series, isLeader) = (owner.Catalog.Series, owner.IsLeader);
@@ -131,7 +137,7 @@ internal sealed class LocalCleaner(TieredReplica owner)
                     return;
                 }
 
-                next();
+                next(copies[..faults.Count].Aggregate(view.LocalLogStartOffset, (end, copy) => copy.Start <= end ? copy.End : end));
             }
         );
 

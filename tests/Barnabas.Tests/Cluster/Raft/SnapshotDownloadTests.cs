@@ -109,7 +109,7 @@ public sealed class SnapshotDownloadTests : IDisposable
         var disk = new FaultyDisk(_disk);
         _disk = disk;
         using var download = new SnapshotDownload(_disk, _directory, Id);
-        foreach (var call in new[] { "write", "rename" })
+        foreach (var call in new[] { "write", "rename", "sync-directory" })
         {
             disk.Before = (now, _) => _ = now == call ? throw new DiskFullException("full", 28) : now;
             Assert.Throws<DiskFullException>(() => download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length)));

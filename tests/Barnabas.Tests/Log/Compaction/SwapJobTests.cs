@@ -59,6 +59,40 @@ public sealed class SwapJobTests
     }
 
     [Fact]
+    public void Swap_that_is_retried_after_a_shortage_at_any_call_keeps_its_records()
+    {
+        for (var failingCall = 1; ; failingCall++)
+        {
+            var disk = new FailingDisk(new FileDisk()) { SkipsSyncs = true };
+            using var log = new CompactedLog(disk);
+            CompactionFaultTests.Fill(log);
+            using var job = log.Begin();
+            Assert.Equal(CompactionStep.Cleaned, CompactionFaultTests.Step(job));
+            var swap = log.Log.Compaction.Swap(job)!;
+            var expected = log.Read().Select(record => record.Offset).ToList();
+            var calls = 0;
+            disk.Before = (call, path) =>
+            {
+                if (++calls == failingCall)
+                {
+                    throw new ResourceExhaustedException($"{call} {path}: too many open files", 24);
+                }
+            };
+            var hasFailed = Record.Exception(swap.Run) is ResourceExhaustedException;
+            disk.Before = null;
+            swap.Run();
+            swap.Remove();
+            log.Fixture.ReopenAfterCrash();
+            Assert.Equal(expected, log.Read().Select(record => record.Offset));
+            if (!hasFailed)
+            {
+                Assert.InRange(failingCall, 10, 100);
+                return;
+            }
+        }
+    }
+
+    [Fact]
     public void Abandoned_log_stays_closed_when_its_compaction_finishes()
     {
         using var log = new CompactedLog();

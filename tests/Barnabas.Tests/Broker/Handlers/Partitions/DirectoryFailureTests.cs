@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
@@ -222,6 +223,56 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         await _node.Stop();
         await _node.Start();
         Assert.Equal((ErrorCode.None, 2L), ToResult(ProduceWhenLeader(_inB[0])));
+    }
+
+    [Theory, InlineData(0), InlineData(7)]
+    [Trait("Category", "Slow")]
+    public void Batch_does_not_overtake_the_first_batch_that_a_full_disk_has_rejected(int firstSequence)
+    {
+        using var client = _node.Connect();
+        ErrorCode Send(int index)
+        {
+            var options = new BatchOptions
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = firstSequence + index,
+            };
+            return client.Produce("t", _inB[0], PartitionServer.Batch(options, $"{index}")).ErrorCode;
+        }
+
+        _disk.Before = (call, path) =>
+        {
+            if (call == "write" && InB(path))
+            {
+                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
+            }
+        };
+        Assert.Equal(ErrorCode.KafkaStorageError, Send(0));
+        _disk.Before = null;
+        Polling.Until(() => Produce(_inB[0]).ErrorCode == ErrorCode.None);
+        Assert.Equal([ErrorCode.NotEnoughReplicas, ErrorCode.None, ErrorCode.None], [Send(1), Send(0), Send(1)]);
+    }
+
+    [Fact]
+    public void Batch_does_not_overtake_the_first_batch_that_has_arrived_before_its_topic()
+    {
+        using var client = _node.Connect();
+        ErrorCode Send(int sequence)
+        {
+            var options = new BatchOptions
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = sequence,
+            };
+            return client.Produce("u", 0, PartitionServer.Batch(options, $"{sequence}")).ErrorCode;
+        }
+
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Send(0));
+        _node.CreateTopic("u", partitions: 1);
+        Polling.Until(() => Produce(0, "u").ErrorCode == ErrorCode.None);
+        Assert.Equal([ErrorCode.NotEnoughReplicas, ErrorCode.None, ErrorCode.None], [Send(1), Send(0), Send(1)]);
     }
 
     [Fact]

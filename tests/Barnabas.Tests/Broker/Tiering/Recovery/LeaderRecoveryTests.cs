@@ -1,5 +1,7 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
 using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Tiering.Segments;
@@ -7,6 +9,7 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Handlers.Transactions;
+using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Broker.Tiering.Restoring;
 using Barnabas.Tests.Embedded.Schedules;
 
@@ -289,6 +292,41 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         Store.DeniedListings = "/0/";
         await Node.Start();
         Assert.Equal("abcdefghi", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Open_transaction_is_aborted_although_a_full_disk_interrupts_the_recovery()
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        Node.Disk = disk;
+        await StartAsync();
+        using (var client = Node.Connect())
+        {
+            var producer = client.Begin("x");
+            client.ProduceTransactional("x", producer.ProducerId, producer.ProducerEpoch, 0);
+            Partition.Write("abcdefg");
+            client.End("x", producer.ProducerId, producer.ProducerEpoch, commit: false);
+            client.AwaitMarkers("x");
+        }
+
+        Polling.Until(() => Partition.LocalStart == 7);
+        await Node.Stop();
+        Directory.Delete(Node.At("data/t-0"), recursive: true);
+        var writes = 0;
+        disk.Before = (call, path) =>
+        {
+            var isSnapshot =
+                path.StartsWith(Node.At("data/t-0"), StringComparison.Ordinal) && path.Contains(".snapshot", StringComparison.Ordinal);
+            if (call == "write" && isSnapshot && Interlocked.Increment(ref writes) == 1)
+            {
+                throw new DiskFullException($"write {path}: ENOSPC", 28);
+            }
+        };
+        await Node.Start();
+        Polling.Until(() => Partition.TryProduce(PartitionServer.Batch("x")).ErrorCode == ErrorCode.None);
+        var view = Node.Replicas.Find("t", 0)!.View;
+        Assert.NotEqual(0, writes);
+        Assert.Equal(view.HighWatermark, view.LastStableOffset);
     }
 
     private async Task LoseAsync(params string[] topics)

@@ -76,6 +76,9 @@ internal sealed class MovesFixture : IDisposable
     /// <summary>The directory assignments that were reported outside of a move.</summary>
     public List<ReplicaAssignment> ReportedAssignments { get; } = [];
 
+    /// <summary>Runs in place of the checkpoint's write.</summary>
+    public Action WriteRecoveryPoints { get; set; } = () => { };
+
     public List<Loop> RequestLoops { get; } = [];
 
     public List<string> Reports { get; } = [];
@@ -426,7 +429,7 @@ internal sealed class MovesFixture : IDisposable
         var shards = new ShardSet([Host], Host, health, ordinal);
         directory = new ReplicaDirectory(files, health, shards);
         var maintenance = new Loop($"maintenance {name}", MaintenanceHost, Host);
-        var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
+        var disk = new MaintenanceDisk(health, () => WriteRecoveryPoints(), () => { }, () => { }, () => { });
         shards.SetMaintenance(new LogMaintenance(maintenance, () => Replicas.Table.Snapshot(health), new MaintenanceIntervals(), disk));
         return directory;
     }

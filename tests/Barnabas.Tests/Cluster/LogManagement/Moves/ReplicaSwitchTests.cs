@@ -196,6 +196,28 @@ public sealed class ReplicaSwitchTests : IDisposable
     }
 
     [Fact]
+    public void Append_is_acknowledged_if_the_rewind_completes_within_the_turn_that_wrote_it()
+    {
+        var old = Leader;
+        var written = Append(pumps: false);
+        old.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                old.PublishStaged();
+                old.TryRun(() => throw new DiskFullException("no space", 28));
+
+                // The rewind runs on another thread, and its result arrives before this turn ends.
+                _fixture.Pump();
+            })
+        );
+        _fixture.Pump();
+        Assert.NotSame(old, Leader);
+        Assert.Null(written.Result);
+        Fetch(1);
+        Assert.Equal(ErrorCode.None, written.Result);
+    }
+
+    [Fact]
     public void Replicas_switch_one_at_a_time()
     {
         _fixture.CreateTopic("u", id: 8);
