@@ -57,6 +57,9 @@ internal enum Invariant
     /// <summary>A record acknowledged with acks=all is below the high watermark and on enough replicas.</summary>
     AcknowledgedRecordsReplicated,
 
+    /// <summary>An attempt that receives KAFKA_STORAGE_ERROR is not stored, unless its leader epoch ends.</summary>
+    FailedBatchAbsent,
+
     /// <summary>A record is stored once if its producer is idempotent, and otherwise at most once per attempt.</summary>
     NoDuplicates,
 

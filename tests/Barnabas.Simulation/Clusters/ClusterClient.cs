@@ -12,11 +12,13 @@ using Barnabas.Simulation.Checkers;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// A client of a simulated cluster. Sends one request at a time, and backs off and looks up the node again after an error. Owned by its
-/// loop.
+/// A client of a simulated cluster. Sends one request or one pipeline of batches at a time, and backs off and looks up the node again
+/// after an error. Owned by its loop.
 /// </summary>
 internal abstract class ClusterClient
 {
+    public const string Pipelined = "batch followed a failed one";
+
     private const long RequestTimeoutMs = 1_500;
     private readonly PeerConnectionPool _shared;
     private readonly PeerConnection[] _connections;
@@ -66,16 +68,23 @@ internal abstract class ClusterClient
 
     /// <summary>
     /// Sends a batch to the partition's leader, and passes its base offset to the callback (-1 for a duplicate). After an error, the
-    /// callback is not called and the client must retry. An error that is not retriable is a violation, unless
-    /// <paramref name="handleRejection"/> returns true for it.
+    /// callback is not called and the client must retry. An error that is not retriable is a violation.
     /// </summary>
-    protected void Produce(
-        int partition,
-        byte[] batch,
-        string? transactionalId,
-        Action<long> onAcknowledged,
-        Func<ErrorCode, bool>? handleRejection = null
-    )
+    protected void Produce(int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged) =>
+        Produce(partition, [batch], transactionalId, results =>
+        {
+            Invariant.ExpectedErrors.Require(results[0].IsAcknowledged || results[0].IsRetriable, $"{this} gets {results[0].Error}");
+            if (results[0].IsAcknowledged)
+            {
+                onAcknowledged(results[0].Offset);
+            }
+        });
+
+    /// <summary>
+    /// Sends batches to the partition's leader on one connection, and backs off. The callback receives the results of those that were sent,
+    /// and is not called while the leader is unknown. A batch ignores the errors of the earlier ones, as if their responses were delayed.
+    /// </summary>
+    protected void Produce(int partition, byte[][] batches, string? transactionalId, Action<ProduceResult[]> done)
     {
         var key = (Topic.Name, partition);
         var (leader, epoch) = _leaders.GetValueOrDefault(key);
@@ -85,50 +94,50 @@ internal abstract class ClusterClient
             return;
         }
 
-        var request = new ProduceRequest
+        var results = new List<ProduceResult?>();
+        var (isSending, count) = (true, _connections[leader - 1].IsOpen ? batches.Length : 1);
+        SendBatch();
+
+        void SendBatch()
         {
-            TransactionalId = transactionalId,
-            Acks = World.Acks,
-            TimeoutMs = 1_000,
-            TopicData =
-            [
-                new()
-                {
-                    Name = Topic.Name,
-                    TopicId = Topic.Id,
-                    PartitionData = [new() { Index = partition, Records = batch }],
-                },
-            ],
-        };
-        Send<ProduceResponse>(leader, request, reply =>
-        {
-            var response = reply?.Responses[0].PartitionResponses[0];
-            World.Log($"{this} to {key.Name}-{partition} on node {leader}: {response?.ErrorCode} at offset {response?.BaseOffset}");
-            switch (response?.ErrorCode)
+            // A real client sends a pipeline on one open connection.
+            if (results.Exists(result => result is { Error: null }))
             {
-                case ErrorCode.None:
-                    onAcknowledged(response.BaseOffset);
-                    break;
-                case null
-                or ErrorCode.NotLeaderOrFollower
-                or ErrorCode.UnknownTopicId
-                or ErrorCode.UnknownTopicOrPartition
-                or ErrorCode.RequestTimedOut
-                or ErrorCode.NotEnoughReplicas
-                or ErrorCode.NotEnoughReplicasAfterAppend:
-                    _leaders[key] = (0, epoch);
-                    break;
-                case { } error when handleRejection?.Invoke(error) == true:
-                    break;
-                default:
-                    throw new ViolationException(
-                        Invariant.ExpectedErrors,
-                        $"{this} to partition {partition} on node {leader}: {response.ErrorCode}"
-                    );
+                isSending = false;
+                CompleteIfDone();
+                return;
             }
 
-            Backoff();
-        });
+            if (results.Exists(result => result is { IsAcknowledged: false }))
+            {
+                World.Faults.Add(Pipelined);
+            }
+
+            var index = results.Count;
+            results.Add(null);
+            Send<ProduceResponse>(leader, CreateProduceRequest(partition, batches[index], transactionalId), reply =>
+            {
+                var response = reply?.Responses[0].PartitionResponses[0];
+                World.Log($"{this} +{index} to {key.Name}-{partition} on node {leader}: {response?.ErrorCode} at {response?.BaseOffset}");
+                results[index] = new ProduceResult(response?.ErrorCode, response?.BaseOffset ?? -1, IsRetriable(response?.ErrorCode));
+                CompleteIfDone();
+            });
+            isSending = results.Count < count;
+            if (isSending)
+            {
+                new LoopTimer(_shared.Loop, SendBatch).Set(Random.Chance(0.5) ? 0 : Random.Next(400));
+            }
+        }
+
+        void CompleteIfDone()
+        {
+            if (!isSending && !results.Contains(null))
+            {
+                _leaders[key] = (results.Exists(result => result!.IsRetriable) ? 0 : leader, epoch);
+                done([.. results!]);
+                Backoff();
+            }
+        }
     }
 
     /// <summary>
@@ -155,6 +164,34 @@ internal abstract class ClusterClient
         return writer.Written.ToArray();
     }
 
+    private ProduceRequest CreateProduceRequest(int partition, byte[] batch, string? transactionalId) =>
+        new()
+        {
+            TransactionalId = transactionalId,
+            Acks = World.Acks,
+            TimeoutMs = 1_000,
+            TopicData =
+            [
+                new()
+                {
+                    Name = Topic.Name,
+                    TopicId = Topic.Id,
+                    PartitionData = [new() { Index = partition, Records = batch }],
+                },
+            ],
+        };
+
+    private bool IsRetriable(ErrorCode? error) =>
+        error
+            is null
+                or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.UnknownTopicId
+                or ErrorCode.UnknownTopicOrPartition
+                or ErrorCode.RequestTimedOut
+                or ErrorCode.NotEnoughReplicas
+                or ErrorCode.NotEnoughReplicasAfterAppend
+        || (error == ErrorCode.KafkaStorageError && (World.IsNearShortage || World.ValidatesSchemas));
+
     private void FindLeader(int partition) =>
         Send<MetadataResponse>(RandomNode, new MetadataRequest { Topics = [new() { Name = Topic.Name }] }, reply =>
         {
@@ -170,4 +207,13 @@ internal abstract class ClusterClient
 
             Backoff();
         });
+}
+
+/// <summary>The result of one attempt to produce a batch. Immutable.</summary>
+/// <param name="Error">The error, or null if no response has arrived.</param>
+/// <param name="Offset">The base offset, or -1.</param>
+/// <param name="IsRetriable">Whether the injected faults explain the error, so that the client must retry.</param>
+internal sealed record ProduceResult(ErrorCode? Error, long Offset, bool IsRetriable)
+{
+    public bool IsAcknowledged => Error == ErrorCode.None;
 }

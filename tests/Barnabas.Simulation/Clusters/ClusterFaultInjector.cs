@@ -20,6 +20,8 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         AlterPartitionDelayed = "AlterPartition delayed",
         LastIsrMemberLost = "last ISR member lost";
 
+    private const int ShortageRecoveryMs = 3_000;
+
     // Recurring faults end with their round, because the next round's fault may be tolerable only in a healthy cluster.
     private int _round;
 
@@ -61,6 +63,7 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         foreach (var host in hosts)
         {
             (host.Loops.Slowness, host.Loops.PausedUntilUs, host.Wire.MaxDelayUs) = (1, 0, SimTransport.DefaultMaxDelayUs);
+            host.Disk.Shortage = null;
             if (host.Node is null)
             {
                 host.Start();
@@ -109,7 +112,12 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     // ISR member either, so pending ISR changes settle first.
     private void InjectPowerLoss()
     {
-        world.RunFor(world.IsElrEnabled ? 0 : WholeClusterWorld.SettledMs);
+        if (!world.IsElrEnabled)
+        {
+            EndShortages();
+            world.RunFor(WholeClusterWorld.SettledMs);
+        }
+
         var host = Pick();
         AwaitUnreplicatedRecords(host);
 
@@ -120,6 +128,16 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         {
             // Lose power again while the node recovers, joins or catches up.
             host.CrashDuringDiskIo(StopKind.PowerLoss);
+        }
+    }
+
+    // A shortage removes replicas from the ISR, and makes their shutdown unclean. Some faults are tolerable only without that.
+    private void EndShortages()
+    {
+        Array.ForEach(hosts, host => host.Disk.Shortage = null);
+        if (world.IsNearShortage)
+        {
+            world.RunFor(ShortageRecoveryMs);
         }
     }
 
@@ -165,6 +183,7 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     // All brokers but one leave with their data intact. The last ISR member then loses power and restarts before the others.
     public void LoseLastIsrMember()
     {
+        EndShortages();
         var last = hosts[Random.Next(world.Size)];
         foreach (var other in hosts[..world.Size].Where(other => other != last))
         {

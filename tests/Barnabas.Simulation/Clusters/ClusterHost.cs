@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Handlers.Fetching;
@@ -141,6 +142,9 @@ internal sealed class ClusterHost
     {
         _world.Faults.Add($"{kind}");
         _world.Log($"node {Id} exits: {kind}");
+
+        // A node that starts or shuts down reports a shortage by exiting.
+        Disk.Shortage = null;
         if (kind == StopKind.Clean)
         {
             var node = Node!;
@@ -183,6 +187,24 @@ internal sealed class ClusterHost
         Stop(kind);
     }
 
+    /// <summary>Lets a node that is open lack disk space or file descriptors for some seconds.</summary>
+    public void BeginShortage(Randomness random, StorageBug bug)
+    {
+        if (Node is not { IsOpen: true })
+        {
+            return;
+        }
+
+        var shortage = new DiskShortage(random, hasDescriptorLimit: !_world.IsWindows, (kind, call) =>
+        {
+            _world.LastShortageUs = _world.Clock.MonotonicUs;
+            _world.Faults.Add(kind);
+            _world.Log($"node {Id}: {kind}: {call}");
+        }) { Bug = bug };
+        _world.LastShortageUs = _world.Clock.MonotonicUs;
+        Disk.BeginShortage(shortage, _world.Events, 4_000);
+    }
+
     /// <summary>Replaces the disk with an empty one. No process may be running.</summary>
     public void LoseDisk()
     {
@@ -204,6 +226,10 @@ internal sealed class ClusterHost
                 $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}"
             );
             Invariant.NodeHealthy.Require(node.Failure is null, $"node {Id} failed: {node.Failure}");
+            foreach (var directory in node.IsOpen && node.Broker is { } broker ? broker.Logs.Directories.All : [])
+            {
+                Invariant.NodeHealthy.Require(directory.IsOnline, $"node {Id} takes a directory offline: {directory.Health.Failure}");
+            }
         }
     }
 

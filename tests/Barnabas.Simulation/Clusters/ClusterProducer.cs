@@ -8,8 +8,8 @@ using Barnabas.Simulation.Schedules;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// An idempotent or transactional producer of any partition. Retries each batch until it is acknowledged or rejected. A transaction has
-/// several batches, and often stays open for a while. Owned by its loop.
+/// An idempotent or transactional producer of any partition. Retries each batch until it is acknowledged or rejected, and may
+/// pipeline several. A transaction has several batches, and often stays open for a while. Owned by its loop.
 /// </summary>
 /// <param name="world">The cluster.</param>
 /// <param name="transactionalId">The transactional ID, or null for an idempotent producer.</param>
@@ -21,6 +21,7 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
     public const int TimeoutMs = int.MaxValue;
 
     private readonly Dictionary<(string Topic, int Partition), int> _sequences = [];
+    private readonly List<PendingBatch> _batches = [];
     private long _producerId = -1,
         _endsAtUs;
     private short _epoch;
@@ -33,13 +34,16 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
     public int CompletedCount { get; private set; }
 
     /// <inheritdoc/>
-    public override bool IsDone => Records.Length == 0 && !_isOpen;
+    public override bool IsDone => _batches.Count == 0 && !_isOpen;
 
-    /// <summary>The partition of the current batch.</summary>
+    /// <summary>The partition of the current batches.</summary>
     protected int Partition { get; private set; }
 
-    /// <summary>The records of the current batch, or none.</summary>
-    protected TextRecord[] Records { get; private set; } = [];
+    /// <summary>The records of the oldest current batch.</summary>
+    protected TextRecord[] Records => _batches[0].Records;
+
+    /// <summary>The timestamps of that batch's attempts that have received KAFKA_STORAGE_ERROR.</summary>
+    protected List<long> StorageErrorTimestamps => _batches[0].StorageErrorTimestamps;
 
     protected bool IsTransactional => transactionalId is not null;
 
@@ -48,13 +52,16 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
     /// <inheritdoc/>
     public override string ToString() => $"producer {_producerId}/{_epoch}, sequence {Sequence},";
 
-    /// <summary>Returns the records of the next batch for <see cref="Partition"/>. May change the topic.</summary>
-    protected abstract TextRecord[] CreateRecords();
+    /// <summary>Returns the records of the next batches for <see cref="Partition"/>, which are pipelined. May change the topic.</summary>
+    protected abstract IEnumerable<TextRecord[]> CreateBatches();
 
-    /// <summary>Called before each attempt to send the batch. Returns its compression.</summary>
+    /// <summary>Returns whether an idempotent producer replaces its ID now, so that no log knows it.</summary>
+    protected virtual bool Restarts() => false;
+
+    /// <summary>Called before each attempt to send the batches. Returns their compression.</summary>
     protected virtual CompressionType BeginAttempt() => CompressionType.None;
 
-    /// <summary>Receives the base offset of the batch, or -1 for a duplicate whose offset the leader does not know.</summary>
+    /// <summary>Receives the base offset of the oldest batch, or -1 if the leader has not returned it.</summary>
     protected abstract void OnAcknowledged(long offset);
 
     /// <summary>Returns whether the batch may be rejected with an error that is not retriable.</summary>
@@ -74,7 +81,7 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
         {
             InitProducerId();
         }
-        else if (Records.Length > 0 || (_isOpen ? _batchesLeft > 0 : World.IsWriting))
+        else if (_batches.Count > 0 || (_isOpen ? _batchesLeft > 0 : World.IsWriting))
         {
             Write();
         }
@@ -117,28 +124,67 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
             _endsAtUs = World.Clock.MonotonicUs + (Random.Chance(0.5) ? Random.Next(2_500_000) : 0);
         }
 
-        if (Records.Length == 0)
+        if (_batches.Count == 0)
         {
             Partition = Random.Next(WholeClusterWorld.Partitions);
-            Records = CreateRecords();
+            _batches.AddRange(CreateBatches().Select(records => new PendingBatch(records, [])));
         }
 
         var options = new BatchOptions
         {
             ProducerId = _producerId,
             ProducerEpoch = _epoch,
-            BaseSequence = Sequence,
             IsTransactional = _isOpen,
             Compression = BeginAttempt(),
         };
-        Produce(Partition, TextRecord.Encode(Records, options, World.Clock.WallMs), transactionalId, CompleteBatch, HandleRejection);
+        var nowMs = World.Clock.WallMs;
+        var encoded = _batches.Select(
+            (batch, index) =>
+                TextRecord.Encode(
+                    batch.Records,
+                    options with
+                    {
+                        BaseSequence = Sequence + _batches[..index].Sum(each => each.Records.Length),
+                    },
+                    nowMs
+                )
+        );
+        Produce(Partition, [.. encoded], transactionalId, results => OnResults(results, nowMs));
     }
 
-    private void CompleteBatch(long offset)
+    private void OnResults(ProduceResult[] results, long timestampMs)
     {
-        OnAcknowledged(offset);
+        foreach (var (batch, _) in _batches.Zip(results).Where(pair => pair.Second.Error == ErrorCode.KafkaStorageError))
+        {
+            batch.StorageErrorTimestamps.Add(timestampMs);
+        }
+
+        // As in librdkafka, an acknowledgement covers the earlier batches. A restarted leader rejects their retries as out of order.
+        var acknowledged = Array.FindLastIndex(results, result => result.IsAcknowledged) + 1;
+        Array.ForEach(results[..acknowledged], CompleteBatch);
+        var isRetried = results[acknowledged..].Any(result => result.IsRetriable) || results.Length - acknowledged < _batches.Count;
+        foreach (var (index, result) in results.Index().Where(each => each.Item is { IsAcknowledged: false, IsRetriable: false }))
+        {
+            Invariant.ExpectedErrors.Require(
+                index == acknowledged && !isRetried
+                    ? HandleRejection(result.Error!.Value)
+                    : result.Error == ErrorCode.OutOfOrderSequenceNumber,
+                $"{this} gets {result.Error} for batch {index} to partition {Partition}"
+            );
+        }
+
+        if (_batches.Count == 0 && !IsTransactional && Restarts())
+        {
+            _producerId = -1;
+            _sequences.Clear();
+        }
+    }
+
+    private void CompleteBatch(ProduceResult result)
+    {
+        OnAcknowledged(result.IsAcknowledged ? result.Offset : -1);
         _sequences[(Topic.Name, Partition)] = Sequence + Records.Length;
-        Records = [];
+        _batches.RemoveAt(0);
         _batchesLeft--;
         CompletedCount++;
     }
@@ -152,7 +198,8 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
         }
 
         CompletedCount++;
-        (Records, _commits, _batchesLeft, _endsAtUs) = ([], false, 0, 0);
+        _batches.Clear();
+        (_commits, _batchesLeft, _endsAtUs) = (false, 0, 0);
         if (!_isOpen)
         {
             _epoch++;
@@ -201,4 +248,6 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
         _coordinator = error is ErrorCode.None or ErrorCode.ConcurrentTransactions ? _coordinator : 0;
         return error == ErrorCode.None;
     }
+
+    private sealed record PendingBatch(TextRecord[] Records, List<long> StorageErrorTimestamps);
 }

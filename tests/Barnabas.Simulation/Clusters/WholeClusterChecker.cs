@@ -74,7 +74,10 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         var (partition, view, state) = (replica.Partition, replica.View, replica.State);
 
         // No simulated fault removes a flushed segment.
-        Invariant.NodeHealthy.Require(replica.Log is { Missing: null, HasLostEnd: false }, $"node {node} takes {partition} for incomplete");
+        Invariant.NodeHealthy.Require(
+            replica.Log is { Missing: null, HasLostEnd: false },
+            $"node {node} takes {partition} for incomplete: {replica.Log.Missing}"
+        );
         if (!_partitions.TryGetValue((replica.TopicId, partition.Partition), out var observed))
         {
             _partitions.Add((replica.TopicId, partition.Partition), observed = new ObservedPartition());
@@ -91,8 +94,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         }
 
         var from = before?.HighWatermark ?? 0;
+
+        // An empty follower that starts inside a batch goes back to its base offset. That shows if the write of the batch then fails.
         Invariant.OffsetsMonotonic.Require(
-            view.HighWatermark >= from,
+            view.HighWatermark >= from
+                || (world.IsNearShortage && !state.IsLeader && before!.LogStartOffset == before.LogEndOffset && view.SizeBytes == 0),
             $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}"
         );
 

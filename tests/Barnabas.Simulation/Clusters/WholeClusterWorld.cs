@@ -256,6 +256,16 @@ internal sealed class WholeClusterWorld
     /// <summary>False when clients only finish their current operations.</summary>
     public bool IsWriting { get; set; } = true;
 
+    /// <summary>The time at which a shortage has last been seen, or null.</summary>
+    public long? LastShortageUs { get; set; }
+
+    /// <summary>Whether a node lacks a resource or may still be recovering from that, so that it may return KAFKA_STORAGE_ERROR.</summary>
+    public bool IsNearShortage =>
+        Array.Exists(_hosts, host => host.Disk.Shortage is not null) || Clock.MonotonicUs - LastShortageUs < 10_000_000;
+
+    /// <summary>Whether a topic validates schemas, so that a broker that cannot read them returns KAFKA_STORAGE_ERROR.</summary>
+    public bool ValidatesSchemas { get; init; }
+
     /// <summary>False when the full replica sets are being restored.</summary>
     public bool IsReassigning { get; private set; }
 

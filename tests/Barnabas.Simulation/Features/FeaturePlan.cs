@@ -1,5 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Features.Logs;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Nodes;
@@ -62,6 +63,7 @@ internal sealed record FeaturePlan
             ["replica.alter.log.dirs.io.max.bytes.per.second"] = $"{MaxValueBytes * Pick(10L, 30, 100, 1_000_000)}",
             ["replica.fetch.max.bytes"] = $"{Pick(MaxValueBytes * 4, 1 << 20)}",
             ["log.retention.check.interval.ms"] = $"{Pick(200, 1_000, 5_000)}",
+            ["log.initial.task.delay.ms"] = "200",
             ["log.retention.ms"] = "-1",
             ["log.cleaner.min.cleanable.ratio"] = Pick("0.01", "0.5"),
             ["log.message.timestamp.after.max.ms"] = ForeverMs,
@@ -88,6 +90,8 @@ internal sealed record FeaturePlan
             ["rsm.config.fetch.chunk.cache.size"] = Pick("50000", "5000000"),
         };
         _retention = Pick((true, -1L), (true, -1L), (true, 3 * MinRetentionMs), (false, MinRetentionMs), (false, 3 * MinRetentionMs));
+        HasShortages = random.Chance(0.5);
+        HasSchemas = random.Chance(0.3);
     }
 
     public ulong Seed { get; }
@@ -99,7 +103,7 @@ internal sealed record FeaturePlan
 
     public ClusterKind Kind { get; }
 
-    public HostShape Shape { get; }
+    public HostShape Shape { get; init; }
 
     /// <summary>The number of distinct keys.</summary>
     public int KeyCount { get; }
@@ -131,11 +135,20 @@ internal sealed record FeaturePlan
     public IReadOnlyDictionary<string, string> Settings =>
         Has(Feature.Tiering) ? _settings.Concat(_tierSettings).ToDictionary() : _settings;
 
+    /// <summary>Whether nodes lack disk space and file descriptors.</summary>
+    public bool HasShortages { get; init; }
+
     /// <summary>Whether the brokers register schemas. Those have their own topic, which the mirror omits.</summary>
     public bool HasSchemas { get; init; }
 
+    /// <summary>Whether the main topic requires a registered schema ID in each key.</summary>
+    public bool ValidatesKeys => HasSchemas && !Has(Feature.Mirror);
+
     /// <summary>The bug to plant in the share groups.</summary>
     public ShareBug ShareBug { get; init; }
+
+    /// <summary>The bug to plant in the writes.</summary>
+    public StorageBug StorageBug { get; init; }
 
     /// <summary>The bug to plant in the mirror.</summary>
     public MirrorBug MirrorBug { get; init; }
@@ -146,5 +159,6 @@ internal sealed record FeaturePlan
     public bool Has(Feature feature) => Features.HasFlag(feature);
 
     /// <inheritdoc/>
-    public override string ToString() => $"{Features}; {Kind}, segments of {Shape.SegmentBytes} bytes{(IsForced ? ", forced" : "")}";
+    public override string ToString() =>
+        $"{Features}; {Kind}, segments of {Shape.SegmentBytes} bytes{(IsForced ? ", forced" : "")}{(HasShortages ? ", shortages" : "")}";
 }

@@ -5,6 +5,7 @@ using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.Topics;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Schedules;
+using Barnabas.Protocol.Schemas;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Faults;
@@ -25,7 +26,6 @@ internal sealed class FeatureSite
     private readonly FeatureProducer[] _producers;
     private readonly FeatureOperator _operator;
     private readonly TierLedger _tier;
-    private readonly SchemaWorkload? _schemas;
     private readonly Dictionary<string, Uuid> _topicIds = [];
 
     /// <summary>Creates a cluster that has not started yet.</summary>
@@ -45,10 +45,13 @@ internal sealed class FeatureSite
         {
             Topics = plan.Topics,
             IsWriting = false,
+            ValidatesSchemas = plan.ValidatesKeys,
             WrapBrokerHandler = handler =>
                 ShareBugs.Wrap(
                     plan.ShareBug,
-                    origin is null ? MirrorBugs.WrapSource(plan.MirrorBug, handler) : MirrorBugs.WrapTarget(plan.MirrorBug, handler)
+                    origin is null
+                        ? MirrorBugs.WrapSource(plan.MirrorBug, StorageBugs.Wrap(plan.StorageBug, handler))
+                        : MirrorBugs.WrapTarget(plan.MirrorBug, handler)
                 ),
         };
         Cluster.Checker.HasHistories = false;
@@ -66,7 +69,7 @@ internal sealed class FeatureSite
         Cluster.Hosts.ToList().ForEach(host => host.Disk.OnUncachedRead = Logs.OnColdRead);
         Deliveries = new DeliveryLedger(Cluster, Logs, origin?.Deliveries);
         Shares = plan.Has(Feature.ShareGroups) ? new ShareWorkload(this, origin?.Shares) : null;
-        _schemas = plan.HasSchemas ? new SchemaWorkload(Cluster) : null;
+        Schemas = plan.HasSchemas ? new SchemaWorkload(Cluster) : null;
         _producers =
         [
             .. Enumerable
@@ -92,6 +95,9 @@ internal sealed class FeatureSite
     /// <summary>The share group, or null if the plan has none.</summary>
     public ShareWorkload? Shares { get; }
 
+    /// <summary>The registrations of schemas, or null if the plan has none.</summary>
+    public SchemaWorkload? Schemas { get; }
+
     /// <summary>The IDs of the acknowledged delayed records of each partition.</summary>
     public List<string>[] ScheduledIds { get; } = [.. Partitions.Select(_ => new List<string>())];
 
@@ -114,7 +120,8 @@ internal sealed class FeatureSite
             ("cleanup.policy", Plan.Has(Feature.Compaction) ? policy : "delete"),
             ("delete.retention.ms", FeaturePlan.ForeverMs),
             ("retention.bytes", $"{Plan.Retention.Bytes}"),
-            ("retention.ms", $"{Plan.Retention.Ms}")
+            ("retention.ms", $"{Plan.Retention.Ms}"),
+            (ValidationKeys.Key, Plan.ValidatesKeys ? "true" : "false")
         );
         if (Plan.Has(Feature.ScheduleTopic))
         {
@@ -141,7 +148,12 @@ internal sealed class FeatureSite
     {
         Shares?.Start();
         Cluster.IsWriting = true;
-        _schemas?.Start();
+        Schemas?.Start();
+        if (Plan.ValidatesKeys)
+        {
+            Cluster.RunUntil(() => Schemas!.KeyPrefix is not null, "the main topic has a schema");
+        }
+
         Array.ForEach(_producers, producer => producer.Start());
     }
 
@@ -166,6 +178,7 @@ internal sealed class FeatureSite
             faults =>
             {
                 Cluster.Store.IsFaulty = true;
+                BeginShortages();
                 faults.InjectFaults();
                 meanwhile?.Invoke();
                 Cluster.Store.IsFaulty = false;
@@ -226,6 +239,21 @@ internal sealed class FeatureSite
         Partitions.ToList().ForEach(partition => Deliveries.VerifyReleases(partition, isForced));
     }
 
+    // The shortages overlap with the other faults, which cause the truncations and the metadata changes.
+    private void BeginShortages()
+    {
+        if (Plan.HasShortages)
+        {
+            var random = Random.Split();
+            foreach (var host in Cluster.Hosts.Where(_ => random.Chance(0.5)))
+            {
+                host.BeginShortage(random, Plan.StorageBug);
+            }
+
+            Cluster.RunUnderLoad(random.Next(500));
+        }
+    }
+
     // This happens when suspended hosts resume.
     private void CorrectClocks()
     {
@@ -242,6 +270,6 @@ internal sealed class FeatureSite
             "the healed cluster responds to producers"
         );
         Shares?.AwaitProgress();
-        _schemas?.AwaitProgress();
+        Schemas?.AwaitProgress();
     }
 }

@@ -1,8 +1,10 @@
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Features.Clients;
 using Barnabas.Simulation.Features.Logs;
 using Barnabas.Simulation.Liveness;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Runs;
+using Barnabas.Simulation.Seams;
 using Barnabas.Simulation.Shares;
 
 namespace Barnabas.Simulation.Features;
@@ -25,6 +27,10 @@ public sealed class FeatureTests(ITestOutputHelper output)
             "ProcessCrash",
             "isolation",
             FeatureSite.ClocksCorrected,
+            DiskShortage.Full,
+            DiskShortage.NoDescriptor,
+            ClusterClient.Pipelined,
+            SchemaWorkload.InvalidKey,
             PartitionLedger.DeletedBySize,
             PartitionLedger.DeletedByTime,
             FetchLiveness.IdleConsumer,

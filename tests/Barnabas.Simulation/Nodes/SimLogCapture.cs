@@ -47,10 +47,18 @@ internal sealed class SimLogCapture : MemoryStream
             case "replicas" or "cleaner" or "groups" or "transactions" when level is "warn" or "error":
                 _reports.Add(Field("message"));
                 break;
-            // A node is expected to report the faults of the store.
-            case "failure" when !fault.Contains(nameof(TieredStorageException), StringComparison.Ordinal):
+            case "failure" when !IsExpected(Field("message"), fault):
                 _handlerErrors.Add($"{Field("message")}: {fault}");
                 break;
         }
     }
+
+    // A node reports the faults of the store, the shortages that delay its background work, and a controller that it cannot use.
+    private static bool IsExpected(string message, string fault) =>
+        fault.Contains(nameof(TieredStorageException), StringComparison.Ordinal)
+        || fault.Contains("the request to the controller failed", StringComparison.Ordinal)
+        || (
+            message.Contains("the broker retries", StringComparison.Ordinal)
+            && fault.Split(':')[0] is nameof(DiskFullException) or nameof(ResourceExhaustedException)
+        );
 }

@@ -1,3 +1,6 @@
+using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Seams;
+
 namespace Barnabas.Simulation.Raft;
 
 /// <summary>
@@ -27,6 +30,22 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
 
         output.WriteLine($"{removed} controllers were removed and rejoined automatically");
         Assert.True(removed > 50);
+    }
+
+    [Fact]
+    public void Controllers_wait_while_they_lack_disk_space_or_file_descriptors()
+    {
+        var counts = new FaultCounts();
+        Assert.All(Enumerable.Range(1, 30), seed =>
+        {
+            var world = new QuorumWorld((ulong)seed, changesVoters: seed % 2 == 0) { HasShortages = true };
+            world.Run();
+            world.Faults.Kinds.Keys.ToList().ForEach(counts.Add);
+        });
+        output.WriteLine($"{counts}");
+        Assert.All([DiskShortage.Full, DiskShortage.NoDescriptor, "cannot change the metadata log"], kind =>
+            Assert.InRange(counts.Kinds.GetValueOrDefault(kind), 10, int.MaxValue)
+        );
     }
 
     [Fact]

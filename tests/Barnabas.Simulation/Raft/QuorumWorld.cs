@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Raft;
@@ -37,6 +38,12 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
     public QuorumBug Bug { get; }
 
+    /// <summary>Whether the controllers keep running out of disk space and file descriptors.</summary>
+    public bool HasShortages { get; init; }
+
+    /// <summary>The failed disk calls, and the controllers' warnings.</summary>
+    public FaultCounts Faults { get; } = new();
+
     public SimClock Clock { get; } = new();
 
     public SimEvents Events { get; }
@@ -61,6 +68,11 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     {
         Array.ForEach(_controllers, controller => controller.Start());
         AwaitLeader("a new quorum elects a leader");
+        if (HasShortages)
+        {
+            RepeatShortages();
+        }
+
         for (var round = 0; round < 4; round++)
         {
             RunFor(Random.Next(3000));
@@ -121,6 +133,12 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             _published.TryAdd(end, text) || _published[end] == text,
             $"two different images were published for offset {end}"
         );
+    }
+
+    private void RepeatShortages()
+    {
+        _controllers[Random.Next(Size)].BeginShortage();
+        Events.After(Random.Next(2_000_000), RepeatShortages);
     }
 
     private void CheckLogs()

@@ -38,6 +38,7 @@ internal sealed class SimController
     private SimDisk _disk;
     private Voter _self;
     private QuorumDriver? _driver;
+    private bool _isReady;
 
     /// <summary>Creates a host whose disk is formatted with all voters.</summary>
     public SimController(QuorumWorld world, int id)
@@ -91,6 +92,7 @@ internal sealed class SimController
                     Controller = ControllerSettingsFactory.Create(config, live, _world.Random.Split(), ClusterId, _world.Random.NextUuid()),
                     Log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 3000, RetentionBytes: 8000),
                     HasPeers = true,
+                    Report = message => _world.Faults.Add(message.Split(';')[0]),
                 },
                 threads.Control,
                 threads.Background,
@@ -137,7 +139,7 @@ internal sealed class SimController
             new IPEndPoint(_wire.Address, Port),
             apis
         );
-        _driver.Start(() => { });
+        _driver.Start(() => _isReady = true);
     }
 
     /// <summary>Returns the committed batches that are still in the log, by base offset.</summary>
@@ -167,10 +169,23 @@ internal sealed class SimController
     /// <summary>Crashes the process, optionally with a power loss.</summary>
     public void Kill(bool isPowerLoss)
     {
-        _driver = null;
+        (_driver, _isReady, _disk.Shortage) = (null, false, null);
         _wire.ResetAll();
         Loops.Clear();
         _disk.Restart(isPowerLoss);
+    }
+
+    /// <summary>Lets the process lack disk space or file descriptors for a while, unless it is starting, when it would exit.</summary>
+    public void BeginShortage()
+    {
+        if (_isReady)
+        {
+            _disk.BeginShortage(
+                new DiskShortage(_world.Random.Split(), hasDescriptorLimit: true, (kind, _) => _world.Faults.Add(kind)),
+                _world.Events,
+                1_500
+            );
+        }
     }
 
     /// <summary>Gives the stopped host an empty disk.</summary>

@@ -20,7 +20,7 @@ internal sealed class ScheduleProducer(ScheduleWorld world, string? transactiona
     protected override (string Name, Uuid Id) Topic => (ScheduleWorld.Schedule, world.ScheduleId);
 
     /// <inheritdoc/>
-    protected override TextRecord[] CreateRecords() => world.Workload.CreateBatch(Partition);
+    protected override IEnumerable<TextRecord[]> CreateBatches() => [world.Workload.CreateBatch(Partition)];
 
     /// <inheritdoc/>
     protected override CompressionType BeginAttempt()

@@ -34,6 +34,13 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     /// <summary>Called with the name and path of every operation. A non-null result fails the operation with that message.</summary>
     public Func<string, string, string?> Fault { get; set; } = (_, _) => null;
 
+    /// <summary>The current lack of space or descriptors, or null. It does not affect a checker.</summary>
+    public DiskShortage? Shortage
+    {
+        get => IsInspected ? null : field;
+        set;
+    }
+
     /// <summary>Returns the duration of an operation in microseconds.</summary>
     public Func<string, int> GetLatencyUs { get; set; } = _ => 0;
 
@@ -56,6 +63,13 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public bool CanSyncFileSystem { get; set; }
 
     private List<Action> DelayedWrites { get; } = [];
+
+    /// <summary>Starts a shortage that ends within a time.</summary>
+    public void BeginShortage(DiskShortage shortage, SimEvents events, int maxMs)
+    {
+        Shortage = shortage;
+        events.After(random.Next(maxMs * 1000), () => Shortage = Shortage == shortage ? null : Shortage);
+    }
 
     /// <summary>Makes everything durable.</summary>
     public void SyncAll() => _root.SyncAll();
@@ -97,6 +111,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public IDiskFile Open(string path, FileOpen mode)
     {
         Begin("open", path);
+        Shortage?.OnOpening("open", path);
         var (folder, name) = GetParent(path);
         var node = folder.Find(name);
         if (node is SimFolder)
@@ -111,6 +126,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
 
         if (node is not SimInode file)
         {
+            Shortage?.OnCreating("open", path);
             file = new SimInode { ModifiedMs = clock.WallMs };
             folder.Set(name, file);
         }
@@ -139,6 +155,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
             var next = folder.Find(GetStoredName(folder, name));
             if (next is null)
             {
+                Shortage?.OnCreating("mkdir", path);
                 next = new SimFolder();
                 folder.Set(name, next);
             }
@@ -151,6 +168,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public IReadOnlyList<DiskEntry> List(string path)
     {
         Begin("readdir", path);
+        Shortage?.OnOpening("readdir", path);
         return
         [
             .. GetFolder(path)
@@ -166,6 +184,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public void Rename(string from, string to)
     {
         Begin("rename", from);
+        Shortage?.OnCreating("rename", to);
         var (folder, name) = GetParent(from);
         var (target, newName) = GetParent(to);
         if (folder.Find(name) is not { } node)
@@ -209,6 +228,11 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         Begin("rmdir", path);
         if (Find(path) is SimFolder folder)
         {
+            if (folder.Entries.Any())
+            {
+                Shortage?.OnOpening("rmdir", path);
+            }
+
             Windows?.VerifyClosed(folder, path);
             foreach (var (name, _) in folder.Entries.ToList())
             {
@@ -224,6 +248,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public void SyncDirectory(string path)
     {
         Begin("fsync", path);
+        Shortage?.OnOpening("open", path);
         var folder = GetFolder(path);
         if (!SkipsSync(path))
         {
@@ -238,7 +263,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public IFileSystem? OpenFileSystem(string directory) => CanSyncFileSystem ? new FileSystem(this, directory, _epoch) : null;
 
     /// <inheritdoc/>
-    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (1L << 40, 1L << 41);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (Shortage?.ReportedFreeBytes ?? 1L << 40, 1L << 41);
 
     /// <inheritdoc/>
     public IDisposable? TryLock(string path)

@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Seams;
 
@@ -38,6 +39,17 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
         var copy = disk.Rewrites(path, bytes.ToArray());
         disk.Begin("write", path, random => inode.Write(copy.AsSpan(0, random.Next(copy.Length + 1)), position, disk.Operations));
         inode.ModifiedMs = disk.NowMs;
+        if (disk.Shortage?.Allocate(inode, position + copy.Length) is { } end && end < position + copy.Length)
+        {
+            inode.Write(copy.AsSpan(0, (int)Math.Max(0, end - position)), position, disk.Operations);
+            if (disk.Shortage.Bug == StorageBug.ShortWriteIgnored && path.EndsWith(".log", StringComparison.Ordinal))
+            {
+                return;
+            }
+
+            throw disk.Shortage.CreateFullException("write", path);
+        }
+
         if (disk.DelaysWrite(path))
         {
             disk.DelayWrite(() => inode.Write(copy, position, disk.Operations));
@@ -73,6 +85,11 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     {
         disk.CheckEpoch(epoch);
         disk.Begin("reserve", path);
+        inode.ReservedLength = Math.Max(inode.ReservedLength, disk.Shortage?.Allocate(inode, length) ?? length);
+        if (inode.ReservedLength < length)
+        {
+            throw disk.Shortage!.CreateFullException("reserve", path);
+        }
     }
 
     /// <inheritdoc/>

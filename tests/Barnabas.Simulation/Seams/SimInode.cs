@@ -23,6 +23,9 @@ internal sealed class SimInode : SimEntry
 
     public int Length => _length;
 
+    /// <summary>The length up to which space is preallocated.</summary>
+    public long ReservedLength { get; set; }
+
     public long ModifiedMs { get; set; }
 
     public SimPageCache Pages { get; } = new();
@@ -43,6 +46,7 @@ internal sealed class SimInode : SimEntry
 
     public void Truncate(long length, long number)
     {
+        ReservedLength = 0;
         _unsynced.Add(new Change(number, (int)length, null));
         Apply(ref _bytes, ref _length, _unsynced[^1], 0);
     }

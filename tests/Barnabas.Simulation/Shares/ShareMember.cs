@@ -165,7 +165,7 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
         Invariant.SingleHolder.Require(error != ErrorCode.None || overlap is null, $"{overlap}");
         Invariant.ExpectedErrors.Require(
             error is null or ErrorCode.None or ErrorCode.ShareSessionNotFound
-                && partitionError
+                && (partitionError == ErrorCode.KafkaStorageError && World.IsNearShortage ? ErrorCode.None : partitionError)
                     is ErrorCode.None
                         or ErrorCode.NotLeaderOrFollower
                         or ErrorCode.InvalidRecordState

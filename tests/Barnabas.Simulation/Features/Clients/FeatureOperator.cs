@@ -113,7 +113,8 @@ internal sealed class FeatureOperator(FeatureSite site, Randomness random) : Clu
             var error = reply?.Results[0].Partitions[0].ErrorCode;
             World.Log($"moving {topic}-{partition} on node {node} to {path}: {error}");
             Invariant.ExpectedErrors.Require(
-                error is null or ErrorCode.None or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition,
+                error is null or ErrorCode.None or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition
+                    || (error == ErrorCode.KafkaStorageError && World.IsNearShortage),
                 $"moving {topic}-{partition} on node {node} to {path}: {error}"
             );
             Backoff();

@@ -35,16 +35,35 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
         );
 
     /// <inheritdoc/>
-    protected override TextRecord[] CreateRecords()
+    protected override IEnumerable<TextRecord[]> CreateBatches()
     {
         _topic = site.Plan.Has(Feature.ScheduleTopic) && Random.Chance(0.4) ? FeaturePlan.Schedule : WholeClusterWorld.Topic;
-        return [.. Enumerable.Range(0, 1 + Random.Next(4)).Select(_ => CreateRecord())];
+
+        // A schedule topic may reject a batch for good, and a cancel must know which records are stored.
+        var count = _topic != FeaturePlan.Schedule && Random.Chance(0.3) ? 2 + Random.Next(4) : 1;
+        if (site.Plan.ValidatesKeys && _topic != FeaturePlan.Schedule && Random.Chance(0.05))
+        {
+            return
+            [
+                [CreateRecord() with { Key = SchemaWorkload.UnknownPrefix }],
+            ];
+        }
+
+        return Enumerable.Range(0, count).Select(_ => Enumerable.Range(0, 1 + Random.Next(4)).Select(_ => CreateRecord()).ToArray());
     }
+
+    /// <inheritdoc/>
+    protected override bool Restarts() => Random.Chance(0.15);
 
     /// <inheritdoc/>
     protected override void OnAcknowledged(long offset)
     {
+        Invariant.ExpectedErrors.Require(Records[0].Key != SchemaWorkload.UnknownPrefix, $"{this} stores a key with an unknown schema");
         var batch = Ledger.VerifyAcknowledged(offset, Records);
+        Invariant.FailedBatchAbsent.Require(
+            !StorageErrorTimestamps.Contains(batch.Batch.Timestamps[0]) || batch.LeaderEpoch < GetLatestLeaderEpoch(),
+            $"{batch.Batch} is stored in {Ledger}, although that attempt has received KAFKA_STORAGE_ERROR"
+        );
         _undecided.AddRange(IsTransactional ? [batch] : []);
         foreach (var record in Records.Where(_ => _topic == FeaturePlan.Schedule))
         {
@@ -61,8 +80,15 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
     }
 
     /// <inheritdoc/>
-    protected override bool MayBeRejected(ErrorCode error) =>
-        error switch
+    protected override bool MayBeRejected(ErrorCode error)
+    {
+        if (error == ErrorCode.InvalidRecord && Records[0].Key == SchemaWorkload.UnknownPrefix)
+        {
+            World.Faults.Add(SchemaWorkload.InvalidKey);
+            return true;
+        }
+
+        return error switch
         {
             // Uncommitted records have filled the scheduler's memory.
             ErrorCode.PolicyViolation => _topic == FeaturePlan.Schedule && IsTransactional,
@@ -71,6 +97,7 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
             ErrorCode.OutOfOrderSequenceNumber => Ledger.DeletedEnd > 0,
             _ => false,
         };
+    }
 
     /// <inheritdoc/>
     protected override void OnEnded(bool isCommitted)
@@ -79,9 +106,14 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
         _undecided.Clear();
     }
 
+    private int? GetLatestLeaderEpoch() => World.Hosts.Max(host => host.Node?.Image.Topics.Find(_topic)?.Partitions[Partition].LeaderEpoch);
+
     private TextRecord CreateRecord()
     {
-        var (id, key) = ($"{name}-{_serial++}", $"k{Random.Next(site.Plan.KeyCount)}");
+        var (id, key) = (
+            $"{name}-{_serial++}",
+            $"{(site.Plan.ValidatesKeys ? site.Schemas!.KeyPrefix : "")}k{Random.Next(site.Plan.KeyCount)}"
+        );
         if (_topic != FeaturePlan.Schedule)
         {
             return new TextRecord(key, id + new string('x', Random.Next(site.Plan.MaxValueBytes)));

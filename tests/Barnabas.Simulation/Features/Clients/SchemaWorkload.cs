@@ -9,10 +9,19 @@ namespace Barnabas.Simulation.Features.Clients;
 /// <summary>Registers schemas on random brokers, through the storage below the REST API. Owned by the simulator's thread.</summary>
 internal sealed class SchemaWorkload(WholeClusterWorld cluster)
 {
-    public const string LostRace = "outdated schema append";
+    public const string LostRace = "outdated schema append",
+        InvalidKey = "key with an unknown schema rejected";
+
+    /// <summary>The start of a key whose schema ID is never registered.</summary>
+    public static readonly string UnknownPrefix = FormatPrefix(int.MaxValue);
+
+    private const string KeySubject = WholeClusterWorld.Topic + "-key";
 
     private readonly Dictionary<int, string> _acknowledged = [];
     private int _attempts;
+
+    /// <summary>The start of a key with the latest acknowledged schema of the main topic, or null before the first.</summary>
+    public string? KeyPrefix { get; private set; }
 
     public void Start()
     {
@@ -34,9 +43,15 @@ internal sealed class SchemaWorkload(WholeClusterWorld cluster)
         cluster.RunUntil(() => !cluster.IsWriting || _acknowledged.Count > before, "the healed cluster registers a schema");
     }
 
+    private static string FormatPrefix(int id) =>
+        $"\0{(char)(byte)(id >> 24)}{(char)(byte)(id >> 16)}{(char)(byte)(id >> 8)}{(char)(byte)id}";
+
     private void Register(BrokerSchemas schemas)
     {
-        var (expected, subject) = (_acknowledged.ToArray(), $"s{_attempts++}");
+        var (expected, subject) = (
+            _acknowledged.ToArray(),
+            KeyPrefix is null || cluster.Random.Chance(0.2) ? KeySubject : $"s{_attempts++}"
+        );
         schemas.CatchUp(problem =>
         {
             if (problem is not null)
@@ -51,13 +66,15 @@ internal sealed class SchemaWorkload(WholeClusterWorld cluster)
             }
 
             var id = snapshot.State.HighestId + 1;
-            var version = SchemaVersion.Create(subject, 1, id, Guid.Empty, new(SchemaContent.DefaultType, subject, []));
+            var number = snapshot.State.ListVersions(subject, includesDeleted: true).Count() + 1;
+            var version = SchemaVersion.Create(subject, number, id, Guid.Empty, new(SchemaContent.DefaultType, $"{subject}{number}", []));
             schemas.Append(snapshot, [version.ToRecord()], error =>
             {
                 Invariant.SchemaIdKept.Require(
                     error != ErrorCode.None || _acknowledged.TryAdd(id, subject),
                     $"the ID {id} was assigned twice"
                 );
+                KeyPrefix = error == ErrorCode.None && subject == KeySubject ? FormatPrefix(id) : KeyPrefix;
                 if (error == BrokerSchemas.Outdated && id > 1)
                 {
                     cluster.Faults.Add(LostRace);

@@ -87,8 +87,11 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     }
 
     /// <summary>Notes the bytes that a replica has above its high watermark, because they count toward its size.</summary>
-    public void OnEnd(long highWatermark, long uncommittedBytes) =>
+    public void OnEnd(long highWatermark, long uncommittedBytes)
+    {
+        FollowOrigin(highWatermark);
         _highestPosition = Math.Max(_highestPosition, _positions[FindIndex(highWatermark)] + uncommittedBytes);
+    }
 
     /// <summary>Verifies that each newly deleted batch was requested to go, or has expired.</summary>
     /// <param name="getNowMs">Returns the latest time that any broker may believe.</param>
