@@ -106,7 +106,7 @@ internal sealed class NodeRegistration(
             ClusterId = directories.Metadata.Meta.ClusterId,
             IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Rack = config.Text("broker.rack"),
-            PreviousBrokerEpoch = AbsentReplicas.GetPreviousEpoch(config.NodeId, directories, driver.Publisher.Image),
+            PreviousBrokerEpoch = StartupReports.GetPreviousEpoch(config.NodeId, directories, driver.Publisher.Image),
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],
             Listeners =
             [

@@ -5,7 +5,6 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Node;
@@ -78,55 +77,23 @@ internal sealed class StartupDirectoryChecks
     }
 
     /// <summary>
-    /// Reports the replicas of a restored directory to the controller as outdated, and retries until none of them can be elected.
+    /// After a clean shutdown, does the work of <see cref="ReportReplicas"/> in the previous broker epoch, so that the registration removes
+    /// only the missing replicas from their ELRs.
     /// </summary>
-    public void MarkOutdatedReplicas(Action done)
+    public void ReportReplicasBeforeRegistration(Action done)
     {
-        if (_restore?.FindElectable(_driver.Publisher.Image) is not { Count: > 0 } replicas)
+        var epoch = _directories.PreviousBrokerEpoch;
+        if (_driver.Publisher.Image.Brokers.Find(_nodeId)?.Epoch == epoch)
         {
-            done();
-            return;
-        }
-
-        _dependencies.Log.Warn(
-            "storage",
-            $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
-                + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
-                + "election that it names"
-        );
-        ReportAndRepeat(replicas, MarkOutdatedReplicas, done);
-    }
-
-    /// <summary>
-    /// After a clean shutdown, does the work of <see cref="MarkMissingReplicas"/> in the previous broker epoch, so that the registration
-    /// removes only the missing replicas from their ELRs.
-    /// </summary>
-    public void MarkMissingReplicasBeforeRegistration(Action done)
-    {
-        var (image, epoch) = (_driver.Publisher.Image, _directories.PreviousBrokerEpoch);
-        if (
-            image.Brokers.Find(_nodeId)?.Epoch == epoch
-            && AbsentReplicas.FindElectable(_nodeId, _directories, image) is { Count: > 0 } replicas
-        )
-        {
-            ReportAndRepeat(replicas, MarkMissingReplicasBeforeRegistration, done, epoch);
+            ReportAndRepeat(ReportReplicasBeforeRegistration, done, epoch);
             return;
         }
 
         done();
     }
 
-    /// <summary>Reports the replicas whose partition directories were removed, and retries until none of them can be elected.</summary>
-    public void MarkMissingReplicas(Action done)
-    {
-        if (AbsentReplicas.FindElectable(_nodeId, _directories, _driver.Publisher.Image) is { Count: > 0 } replicas)
-        {
-            ReportAndRepeat(replicas, MarkMissingReplicas, done);
-            return;
-        }
-
-        done();
-    }
+    /// <summary>Reports the replicas whose directories were removed or restored, and retries until none of them can be elected.</summary>
+    public void ReportReplicas(Action done) => ReportAndRepeat(ReportReplicas, done);
 
     /// <summary>Records this startup in the directories, so that the next one can detect a restore.</summary>
     public void RecordStartup(BrokerLifecycle lifecycle, Action done)
@@ -158,7 +125,25 @@ internal sealed class StartupDirectoryChecks
             })
         );
 
-    private void ReportAndRepeat(List<ReplicaAssignment> replicas, Action<Action> step, Action done, long? brokerEpoch = null) =>
+    private void ReportAndRepeat(Action<Action> step, Action done, long? brokerEpoch = null)
+    {
+        var replicas = StartupReports.FindPending(_nodeId, _directories, _driver.Publisher.Image, _restore);
+        if (replicas.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        if (replicas.Count(replica => replica.DirectoryId == DirectoryIds.Outdated) is > 0 and var outdatedCount)
+        {
+            _dependencies.Log.Warn(
+                "storage",
+                $"this broker's directories are an old copy, so {outdatedCount} of its replicas will not lead until "
+                    + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
+                    + "election that it names"
+            );
+        }
+
         _createReports()
             .Assign(replicas, brokerEpoch, error =>
             {
@@ -170,4 +155,5 @@ internal sealed class StartupDirectoryChecks
                 _reportError = error;
                 new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(step)(done)).Set(RetryMs);
             });
+    }
 }

@@ -1,11 +1,23 @@
 using Barnabas.Base;
+using Barnabas.Cluster.LogManagement.Decisions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The log directory of a local replica.</summary>
-public readonly record struct ReplicaAssignment(Uuid TopicId, int Partition, Uuid DirectoryId);
+public readonly record struct ReplicaAssignment(Uuid TopicId, int Partition, Uuid DirectoryId)
+{
+    /// <summary>Returns the reserved directory ID that reports a replica as offline, or null for any other report.</summary>
+    public static Uuid? FindMarker(ReplicaReport report) =>
+        report switch
+        {
+            ReplicaReport.Lost => DirectoryIds.Lost,
+            ReplicaReport.Outdated => DirectoryIds.Outdated,
+            ReplicaReport.Missing => DirectoryIds.Missing,
+            _ => null,
+        };
+}
 
 /// <summary>
 /// Collects replicas whose directory differs from the metadata, until they are reported to the controller. Owned by the loop of

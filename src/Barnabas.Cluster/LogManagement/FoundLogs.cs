@@ -13,7 +13,6 @@ public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory 
 /// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="ReplicaOpener"/>.</summary>
 internal sealed class FoundLogs
 {
-    private readonly ReplicaDirectories _directories;
     private readonly HashSet<TopicPartition> _closed = [];
     private readonly Dictionary<TopicPartition, List<(ReplicaDirectory Directory, PartitionDirectory Partition)>> _unclaimed = [];
 
@@ -23,7 +22,6 @@ internal sealed class FoundLogs
     /// <summary>Starts with the partition directories that cannot be opened or have no readable topic ID.</summary>
     public FoundLogs(ReplicaDirectories directories)
     {
-        _directories = directories;
         foreach (var directory in directories.All)
         {
             foreach (var partition in directory.Files.Partitions.Where(partition => partition.Error is not null))
@@ -37,9 +35,6 @@ internal sealed class FoundLogs
     /// Whether an unopened directory may belong to the partition, in which case recreating the partition would lose data.
     /// </summary>
     public bool IsClosed(TopicPartition name) => _closed.Contains(name);
-
-    /// <summary>Keeps the unopened directories with this name from being drained, because the partition is assigned to this node.</summary>
-    public void KeepClosed(TopicPartition name) => _unclaimed.Remove(name);
 
     /// <summary>Adds a directory that could not be opened.</summary>
     public void AddClosed(ReplicaDirectory directory, PartitionDirectory partition)
@@ -59,27 +54,6 @@ internal sealed class FoundLogs
         logs.Add(found);
     }
 
-    /// <summary>
-    /// Closes and returns the partition's logs if none is in the assigned directory and another copy may be newer. They then count as
-    /// unopened.
-    /// </summary>
-    public List<FoundLog> CloseIfAmbiguous(TopicPartition name, Uuid topicId, Uuid directoryId)
-    {
-        var matching = _byName.GetValueOrDefault(name)?.FindAll(f => f.TopicId == topicId) ?? [];
-        if (matching.Exists(f => f.Directory.Id == directoryId) || !(IsClosed(name) || MayBeOutdated(matching, directoryId)))
-        {
-            return [];
-        }
-
-        foreach (var found in matching)
-        {
-            _byName[name].Remove(found);
-            Close(found);
-        }
-
-        return matching;
-    }
-
     /// <summary>Closes a log that must not be used. It then counts as unopened.</summary>
     public void Close(FoundLog found)
     {
@@ -91,21 +65,19 @@ internal sealed class FoundLogs
     }
 
     /// <summary>
-    /// Returns the partition's log, or null. A crash at the end of a move leaves two complete logs, and the metadata names the valid
-    /// directory. All other logs with the partition's name are passed to <paramref name="others"/>, which must rename their directories
-    /// before the name is reused.
+    /// Removes and returns the logs of a partition that is assigned to this node. Those of other topics with its name are passed to
+    /// <paramref name="stray"/>, which must rename their directories before the name is reused. Its unopened directories are not drained.
     /// </summary>
-    public FoundLog? Claim(TopicPartition name, Uuid topicId, Uuid directoryId, Action<FoundLog> others)
+    public List<FoundLog> Claim(TopicPartition name, Uuid topicId, Action<FoundLog> stray)
     {
+        _unclaimed.Remove(name);
         if (!_byName.Remove(name, out var logs))
         {
-            return null;
+            return [];
         }
 
-        var matching = logs.FindAll(f => f.TopicId == topicId);
-        var claimed = matching.Find(f => f.Directory.Id == directoryId) ?? (matching.Count > 0 ? matching[0] : null);
-        logs.FindAll(f => f != claimed).ForEach(others);
-        return claimed;
+        logs.FindAll(found => found.TopicId != topicId).ForEach(stray);
+        return logs.FindAll(found => found.TopicId == topicId);
     }
 
     /// <summary>Passes all unclaimed logs and directories to the callbacks.</summary>
@@ -126,23 +98,5 @@ internal sealed class FoundLogs
         _unclaimed.Clear();
         _byName.Clear();
         _byName.TrimExcess();
-    }
-
-    // An empty mount point is formatted like a new disk, so only the marker distinguishes it from a partition that was moved by hand.
-    private bool MayBeOutdated(List<FoundLog> copies, Uuid directoryId)
-    {
-        if (copies is not [var only] || _directories.MayBeUnavailable(directoryId))
-        {
-            return true;
-        }
-
-        try
-        {
-            return !_directories.IsOnline(directoryId) && only.Directory.Files.MoveMarker.Exists(only.Log.DirectoryPath);
-        }
-        catch (IOException)
-        {
-            return true;
-        }
     }
 }

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement.Decisions;
 using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -25,6 +26,7 @@ public sealed class LocalReplicas
     private readonly BusyNames _busy = new();
     private readonly ChangeRounds _rounds;
     private readonly DirectoryDisposal _disposal;
+    private readonly ReplicaInspector _inspector;
     private readonly ReplicaOpener _opener;
 
     // The replicas of a topic share one configuration object. Cleared with every metadata change.
@@ -41,8 +43,16 @@ public sealed class LocalReplicas
         _rounds = new ChangeRounds(dependencies.Loop);
         _disposal = new DirectoryDisposal(dependencies, _busy);
         Assignments = new DirectoryAssignments(dependencies, () => _image);
-        Placer = new ReplicaPlacer(dependencies, Assignments, () => _image);
-        _opener = new ReplicaOpener(this, _disposal, _busy, dependencies);
+        _inspector = new ReplicaInspector(
+            dependencies.NodeId,
+            [.. dependencies.Directories.All.Select(directory => directory.Files)],
+            dependencies.Directories.HasUnopened
+        )
+        {
+            HasFailed = files => !dependencies.Directories.Find(files.Id)!.IsOnline,
+            AllowsUncleanElection = dependencies.AllowsUncleanElection,
+        };
+        _opener = new ReplicaOpener(this, _inspector, _disposal, _busy, dependencies);
         Moves = new LocalMoves(this, _disposal, _busy, dependencies);
         foreach (var directory in dependencies.Directories.All)
         {
@@ -63,9 +73,6 @@ public sealed class LocalReplicas
 
     /// <summary>The directory assignments to report to the controller. Use only on the owning loop.</summary>
     internal DirectoryAssignments Assignments { get; }
-
-    /// <summary>Use only on the owning loop.</summary>
-    internal ReplicaPlacer Placer { get; }
 
     /// <summary>The latest applied metadata. Use only on the owning loop.</summary>
     public MetadataImage Image => _image;
@@ -248,7 +255,7 @@ public sealed class LocalReplicas
                 UpdateState(replica, partition, config, round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
-                    Placer.ReportDirectory(replica, partition);
+                    ReportDirectory(replica);
                 }
             }
         }
@@ -277,13 +284,10 @@ public sealed class LocalReplicas
                         UpdateState(replica, topic.Partitions[i], config, round);
                         if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                         {
-                            Placer.ReportDirectory(replica, topic.Partitions[i]);
+                            ReportDirectory(replica);
                         }
                     }
-                    else if (
-                        topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
-                        && Placer.MayLackRecords(topic.Name, topic.Partitions[i])
-                    )
+                    else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing && _opener.CanCreate(topic, i))
                     {
                         indexes.Add(i);
                     }
@@ -301,6 +305,16 @@ public sealed class LocalReplicas
         {
             Assignments.AddOffline(replica.TopicId, replica.Partition.Partition, assigned: default, DirectoryIds.Lost);
             Assignments.Flush();
+        }
+    }
+
+    private void ReportDirectory(Replica replica)
+    {
+        var topic = _image.Topics.Find(replica.TopicId)!;
+        if (ReplicaRules.Decide(_inspector.InspectOpen(_image, topic, replica.Log)).Report == ReplicaReport.Directory)
+        {
+            var assigned = topic.Partitions[replica.Partition.Partition].GetDirectory(_dependencies.NodeId);
+            Assignments.Add(replica, _dependencies.Directories.GetDirectory(replica), assigned);
         }
     }
 
@@ -435,7 +449,7 @@ public sealed class LocalReplicas
         }
 
         Changed?.Invoke(replica, true);
-        Placer.ReportDirectory(replica, partition);
+        ReportDirectory(replica);
     }
 
     /// <summary>Returns whether the replica is in the table, and the broker is not stopping.</summary>

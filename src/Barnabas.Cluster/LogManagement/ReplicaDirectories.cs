@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Directories;
 
@@ -17,8 +16,8 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
     /// <summary>The opened directories, in the order of <c>log.dirs</c>.</summary>
     public IReadOnlyList<ReplicaDirectory> All => all;
 
-    /// <summary>Whether every directory in <c>log.dirs</c> is readable, so that a replica that was not found is really absent.</summary>
-    public bool AreAllOnline => !offlinePaths.Any() && all.All(d => d.IsOnline);
+    /// <summary>Whether an entry of <c>log.dirs</c> could not be opened.</summary>
+    public bool HasUnopened => offlinePaths.Any();
 
     /// <summary>Whether the directory currently accepts no new partitions.</summary>
     public bool IsCordoned(ReplicaDirectory directory) => isCordoned(directory.Files.Path);
@@ -32,34 +31,11 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
     /// <summary>Whether the path is a configured directory that could not be opened.</summary>
     public bool IsOffline(string path) => offlinePaths.Contains(DirectoryPath.Normalize(path));
 
-    /// <summary>Whether a replica with this directory ID in the metadata may be in a directory that is offline.</summary>
-    internal bool MayBeUnavailable(Uuid assigned) => Find(assigned) is { } named ? !named.IsOnline : !IsNew(assigned) && !AreAllOnline;
-
-    /// <summary>Whether the controller considers a replica with this directory ID in the metadata to be online.</summary>
-    internal bool IsOnline(Uuid assigned) => Find(assigned)?.IsOnline ?? IsNew(assigned);
-
     /// <summary>Returns the directory that stores the replica.</summary>
     public ReplicaDirectory GetDirectory(Replica replica) => all.First(d => d.Health == replica.Shard.Health);
 
-    /// <summary>
-    /// Chooses the directory in which to create a replica. Returns null if the assigned directory is offline or missing and creating the
-    /// replica elsewhere would lose data.
-    /// </summary>
-    /// <param name="assigned">The directory ID in the metadata.</param>
-    /// <param name="mayRecreate">Whether the replica may be recreated empty, as after a disk replacement.</param>
-    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, Func<bool> mayRecreate)
-    {
-        if (Find(assigned) is { } named)
-        {
-            return named.IsOnline ? named : null;
-        }
-
-        return IsNew(assigned) || (mayRecreate() && AreAllOnline) ? FindLeastLoaded() : null;
-    }
-
-    private static bool IsNew(Uuid assigned) => assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;
-
-    private ReplicaDirectory? FindLeastLoaded()
+    /// <summary>Returns the directory for a replica without a usable assignment, or null if all directories are offline.</summary>
+    internal ReplicaDirectory? FindLeastLoaded()
     {
         var online = all.Where(d => d.IsOnline).ToList();
         var open = online.FindAll(d => !IsCordoned(d));

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement.Decisions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
@@ -9,14 +10,15 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Provides a log for each partition that the metadata assigns to this node: one found at startup, one that is still being recovered, or a
-/// new one. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Provides a log for each partition that the metadata assigns to this node, as <see cref="ReplicaRules"/> decides: one found at startup,
+/// one that is still being recovered, or a new one. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class ReplicaOpener
 {
     private const long RetryUs = 1_000_000;
     private readonly LocalReplicas _replicas;
     private readonly LocalReplicasDependencies _dependencies;
+    private readonly ReplicaInspector _inspector;
     private readonly DirectoryDisposal _disposal;
     private readonly BusyNames _busy;
     private readonly FoundLogs _found;
@@ -24,9 +26,16 @@ internal sealed class ReplicaOpener
     private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // creation failed, was reported, and will be retried
     private bool _isStartup = true;
 
-    public ReplicaOpener(LocalReplicas replicas, DirectoryDisposal disposal, BusyNames busy, LocalReplicasDependencies dependencies)
+    public ReplicaOpener(
+        LocalReplicas replicas,
+        ReplicaInspector inspector,
+        DirectoryDisposal disposal,
+        BusyNames busy,
+        LocalReplicasDependencies dependencies
+    )
     {
         _replicas = replicas;
+        _inspector = inspector;
         _disposal = disposal;
         _busy = busy;
         _dependencies = dependencies;
@@ -123,45 +132,70 @@ internal sealed class ReplicaOpener
         _busy.Release(log.Partition);
     }
 
-    // Other logs with this name belong to another topic ID, or were abandoned before their topic ID was written.
+    /// <summary>Returns whether a partition without a replica may get an empty log.</summary>
+    public bool CanCreate(TopicImage topic, int index) => ReplicaRules.Decide(Inspect(topic, index, [])).Action == ReplicaAction.Create;
+
+    private ReplicaFacts Inspect(TopicImage topic, int index, IReadOnlyList<ReplicaCopy> copies) =>
+        _inspector.Inspect(Image, topic, index, copies, _found.IsClosed(new TopicPartition(topic.Name, index)));
+
+    // Returns false if the partition has no log.
     private bool TryClaim(TopicImage topic, int index)
     {
-        var name = new TopicPartition(topic.Name, index);
-        _found.KeepClosed(name);
-        var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
-
-        // A replica outside the ISR fetches whatever its copy lacks.
-        var canCatchUp = topic.Partitions[index].CanBeReplicatedTo(_dependencies.NodeId) && !_found.IsClosed(name);
-        if (!canCatchUp && _found.CloseIfAmbiguous(name, topic.Id, assigned) is [_, ..] copies)
-        {
-            _dependencies.Report(
-                $"{name} is offline because {string.Join(" or ", copies.Select(copy => copy.Log.DirectoryPath))} may be an outdated copy: "
-                    + "restart the broker once any missing log directory is back, or another broker leads the partition. "
-                    + "To accept a copy instead, keep only that one, "
-                    + $"delete any file {MoveMarker.FileName} in it, and remove lost directories from log.dirs"
-            );
-        }
-
-        if (_found.Claim(name, topic.Id, assigned, _disposal.MarkStray) is not { } found)
+        var logs = _found.Claim(new TopicPartition(topic.Name, index), topic.Id, _disposal.MarkStray);
+        if (logs.Count == 0)
         {
             return false;
         }
 
-        if (_replicas.Placer.WouldTruncatePeers(found, topic.Partitions[index]))
+        var copies = logs.ConvertAll(log => new ReplicaCopy(log.Directory.Files, log.Log.DirectoryPath, log.Log));
+        var facts = Inspect(topic, index, copies);
+        var decision = ReplicaRules.Decide(facts);
+        List<FoundLog> kept = decision.Action == ReplicaAction.CloseAll ? logs : [logs[_inspector.Choose(topic.Partitions[index], copies)]];
+        logs.FindAll(log => !kept.Contains(log)).ForEach(_disposal.MarkStray);
+        if (decision.Action != ReplicaAction.Open)
         {
-            _dependencies.Report(
-                $"{name} is offline because {found.Log.DirectoryPath} lacks committed records: start the other replicas, and restart "
-                    + "this broker once one leads. If none does, run "
-                    + $"'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'"
-            );
-            _found.Close(found);
-            return false;
+            kept.ForEach(_found.Close);
+            KeepOffline(topic, index, decision, facts, kept);
+            return true;
         }
 
-        found.Directory.PartitionCount++;
-        _replicas.Open(topic.Id, found.Log, found.Directory, found.Directory.Files.HighWatermarks.FindLoaded(name) ?? 0);
-        _disposal.Keep(found.Directory, found.Log);
+        var (_, log, directory) = kept[0];
+        directory.PartitionCount++;
+        _replicas.Open(topic.Id, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
+        _disposal.Keep(directory, log);
         return true;
+    }
+
+    private void KeepOffline(TopicImage topic, int index, ReplicaDecision decision, ReplicaFacts facts, List<FoundLog> closed)
+    {
+        var (name, assigned) = (new TopicPartition(topic.Name, index), topic.Partitions[index].GetDirectory(_dependencies.NodeId));
+        if (ReplicaAssignment.FindMarker(decision.Report) is { } marker)
+        {
+            _replicas.Assignments.AddOffline(topic.Id, index, assigned, marker);
+        }
+
+        var paths = string.Join(" or ", closed.Select(copy => copy.Log.DirectoryPath));
+        var election = $"'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'";
+        var message = decision.Reason switch
+        {
+            // The startup has reported why the directory cannot be opened.
+            ReplicaReason.Closed => null,
+            ReplicaReason.Ambiguous => $"{name} is offline because {paths} may be an outdated copy: "
+                + "restart the broker once any missing log directory is back, or another broker leads the partition. "
+                + $"To accept a copy instead, keep only that one, delete any file {MoveMarker.FileName} in it, "
+                + "and remove lost directories from log.dirs",
+            ReplicaReason.LacksCommittedRecords => $"{name} is offline because {paths} lacks committed records: start the other replicas, "
+                + $"and restart this broker once one leads. If none does, run {election}",
+            _ when facts.HasOfflineDirectory =>
+                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored",
+            _ when facts.Placement == Placement.ReportedMissing && !_isStartup => null,
+            _ => $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
+                + $"If its records are lost, run {election}",
+        };
+        if (message is not null)
+        {
+            _dependencies.Report(message);
+        }
     }
 
     // A queued partition may since have been deleted or reassigned.
@@ -179,20 +213,16 @@ internal sealed class ReplicaOpener
         }
 
         var name = new TopicPartition(topic.Name, index);
-        var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
-        if (_found.IsClosed(name))
+        var requested = _replicas.Moves.TakePreferredDirectory(name);
+        var facts = Inspect(topic, index, []) with { HasRequestedDirectory = requested is not null };
+        if (ReplicaRules.Decide(facts) is { Action: not ReplicaAction.Create } decision)
         {
-            // Any other replica is already offline, and the next startup uses its assignment to select the current copy.
-            if (_dependencies.Directories.IsOnline(assigned))
-            {
-                _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
-            }
-
+            KeepOffline(topic, index, decision, facts, []);
             return null;
         }
 
-        var directory = _replicas.Placer.ChooseDirectory(topic, index, _replicas.Moves.TakePreferredDirectory(name), _isStartup);
-        if (directory is null)
+        var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
+        if ((requested ?? _dependencies.Directories.Find(assigned) ?? _dependencies.Directories.FindLeastLoaded()) is not { } directory)
         {
             return null;
         }

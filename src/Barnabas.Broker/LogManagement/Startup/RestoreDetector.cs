@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
@@ -102,25 +101,9 @@ internal sealed class RestoreDetector
         }
     }
 
-    /// <summary>
-    /// Returns the replicas that the controller could still elect although other brokers may have newer records. Any thread may call it.
-    /// </summary>
-    public List<ReplicaAssignment> FindElectable(MetadataImage image) =>
-        !IsRestored || !image.Features.MetadataVersion.HasDirectories
-            ? []
-            :
-            [
-                .. from topic in image.Topics.All
-                from entry in topic.Partitions.Index()
-                let partition = entry.Item
-                where
-                    partition.Replicas.Length > 1
-                    && partition.Replicas.Contains(_nodeId)
-                    && !partition.CanBeReplicatedTo(_nodeId)
-                    && partition.GetDirectory(_nodeId) != DirectoryIds.Outdated
-                    && !IsUnchanged(topic.Id, entry.Index, partition)
-                select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
-            ];
+    /// <summary>Returns whether other brokers may have newer records of a partition, and that can be reported. Thread-safe.</summary>
+    public bool MayBeOutdated(MetadataImage image, TopicImage topic, int index) =>
+        IsRestored && image.Features.MetadataVersion.HasDirectories && !IsUnchanged(topic.Id, index, topic.Partitions[index]);
 
     /// <summary>
     /// Records the broker epoch in the directories and deletes the <c>pending-start</c> file. Call it once the local metadata log has this

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
@@ -12,6 +13,7 @@ namespace Barnabas.Cluster.LogManagement.Moves;
 public sealed class LocalMoves
 {
     private const int MaxPreferredDirectories = 10_000;
+    private readonly int _nodeId;
     private readonly LocalReplicas _replicas;
     private readonly DirectoryDisposal _disposal;
     private readonly ReplicaDirectories _directories;
@@ -26,6 +28,7 @@ public sealed class LocalMoves
 
     internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, BusyNames busy, LocalReplicasDependencies dependencies)
     {
+        _nodeId = dependencies.NodeId;
         _replicas = replicas;
         _disposal = disposal;
         _directories = dependencies.Directories;
@@ -128,7 +131,9 @@ public sealed class LocalMoves
     }
 
     // A move would report its destination, and thereby make the replica electable.
-    private bool IsOutdated(Replica? replica) => replica is not null && _replicas.Placer.IsOutdated(replica);
+    private bool IsOutdated(Replica? replica) =>
+        replica is not null
+        && _replicas.Image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.GetDirectory(_nodeId) == DirectoryIds.Outdated;
 
     // A running move may be too far along to cancel, so the latest request is evaluated again when it ends.
     private void MoveTo(TopicPartition partition, ReplicaDirectory to)

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.Decisions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log.Directories;
@@ -36,7 +37,7 @@ public sealed class ReplicaDirectoryTests : IDisposable
         found.Add(new FoundLog(Deleted, deleted.Log, first));
         found.Add(new FoundLog(Topic, current.Log, second));
         var others = new List<FoundLog>();
-        Assert.Same(current.Log, found.Claim(LogFixture.Partition, Topic, first.Id, others.Add)!.Log);
+        Assert.Same(current.Log, Assert.Single(found.Claim(LogFixture.Partition, Topic, others.Add)).Log);
         Assert.Same(deleted.Log, Assert.Single(others).Log);
     }
 
@@ -44,12 +45,15 @@ public sealed class ReplicaDirectoryTests : IDisposable
     public void Replica_is_not_created_while_its_directory_is_offline_or_missing()
     {
         var (first, second) = (CreateDirectory("one", 1), CreateDirectory("two", 2));
-        var directories = new ReplicaDirectories([first, second], [], _ => false);
-        Assert.Same(first, directories.ChooseDirectory(first.Id, () => false));
+        var inspector = new ReplicaInspector(1, [first.Files, second.Files], false)
+        {
+            HasFailed = files => files == first.Files && !first.IsOnline,
+        };
+        Assert.Equal(ReplicaAction.Create, Decide(inspector, first.Id, isr: 1));
         first.Health.Fail("the test", new IOException("the test"));
-        Assert.Null(directories.ChooseDirectory(first.Id, () => false));
-        Assert.Null(directories.ChooseDirectory(new Uuid(1, 9), () => false));
-        Assert.Same(second, directories.ChooseDirectory(second.Id, () => false));
+        Assert.Equal(ReplicaAction.StayOffline, Decide(inspector, first.Id, isr: 1));
+        Assert.Equal(ReplicaAction.StayOffline, Decide(inspector, new Uuid(1, 9), isr: 1));
+        Assert.Equal(ReplicaAction.Create, Decide(inspector, second.Id, isr: 1));
     }
 
     [Fact]
@@ -57,10 +61,10 @@ public sealed class ReplicaDirectoryTests : IDisposable
     {
         var first = CreateDirectory("one", 1);
         var missing = new Uuid(1, 9);
-        Assert.Same(first, new ReplicaDirectories([first], [], _ => false).ChooseDirectory(missing, () => true));
+        Assert.Equal(ReplicaAction.Create, Decide(new(1, [first.Files], hasUnopenedDirectory: false), missing, isr: 2));
 
         // The replica may be in the directory that cannot be opened.
-        Assert.Null(new ReplicaDirectories([first], ["/two"], _ => false).ChooseDirectory(missing, () => true));
+        Assert.Equal(ReplicaAction.StayOffline, Decide(new(1, [first.Files], hasUnopenedDirectory: true), missing, isr: 2));
     }
 
     [Fact]
@@ -69,13 +73,28 @@ public sealed class ReplicaDirectoryTests : IDisposable
         var (first, second) = (CreateDirectory("one", 1), CreateDirectory("two", 2));
         var directories = new ReplicaDirectories([first, second], [], _ => false);
         first.PartitionCount = 1;
-        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
+        Assert.Same(second, directories.FindLeastLoaded());
         second.Health.FreeSpace.MarkFull();
-        Assert.Same(first, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
+        Assert.Same(first, directories.FindLeastLoaded());
 
         // If all directories are full, the least loaded is chosen.
         first.Health.FreeSpace.MarkFull();
-        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
+        Assert.Same(second, directories.FindLeastLoaded());
+    }
+
+    private static ReplicaAction Decide(ReplicaInspector inspector, Uuid assigned, int isr)
+    {
+        var partition = new PartitionImage
+        {
+            Replicas = [1, 2],
+            Directories = [assigned, DirectoryIds.Unassigned],
+            Isr = [isr],
+            Leader = isr,
+            LeaderEpoch = 0,
+            PartitionEpoch = 0,
+        };
+        var facts = inspector.Inspect(MetadataImage.Empty, new TopicImage("t", Topic, [partition]), 0, [], hasClosedCopy: false);
+        return ReplicaRules.Decide(facts).Action;
     }
 
     private ReplicaDirectory CreateDirectory(string name, ulong id)
