@@ -127,6 +127,9 @@ public static class ReplicaRules
         {
             { HasPeers: false } or { IsEligible: false } => ElrEffect.None,
             { IsOnline: false } => ElrEffect.Leaves,
+
+            // This replica is served although it may be outdated.
+            { CanCatchUp: true } and ({ HasInterruptedMove: true } or { MayHaveNewerCopy: true }) => ElrEffect.AllLeave,
             { IsAbsent: false } or { Absence: Absence.NeverCreated } => ElrEffect.None,
 
             // A lost disk takes its checkpoints with it.
