@@ -127,12 +127,18 @@ public sealed class DataCheck(string path)
             yield return problem;
         }
 
+        var forecast = new ReplicaForecast(directory, _image);
+        foreach (var problem in forecast.FindAbsent().Where(problem => isSelected(problem.Path)))
+        {
+            yield return problem;
+        }
+
         foreach (
             var found in directory.Partitions.Where(found => isSelected(found.Path) && found.Partition.Topic != TopicNames.ClusterMetadata)
         )
         {
             cancellationToken.ThrowIfCancellationRequested();
-            foreach (var problem in CheckPartition(root, found, directory.WasClean))
+            foreach (var problem in CheckPartition(root, found, directory.WasClean, forecast))
             {
                 yield return problem;
             }
@@ -176,29 +182,20 @@ public sealed class DataCheck(string path)
         return isSelected(folder) ? found : [];
     }
 
-    private IEnumerable<DataProblem> CheckPartition(string root, PartitionDirectory found, bool wasClean)
+    private List<DataProblem> CheckPartition(string root, PartitionDirectory found, bool wasClean, ReplicaForecast forecast)
     {
         if (found.Error is { } error)
         {
             return [new DataProblem(found.Path, error, "leaves the partition offline")];
         }
 
-        var stray =
-            _image.Topics.Count > 0 && (found.TopicId is not { } id || _image.Topics.Find(id)?.Name != found.Partition.Topic)
-                ? new[]
-                {
-                    new DataProblem(
-                        found.Path,
-                        "the metadata has no topic with this name and ID",
-                        "renames it with the suffix -stray and ignores it"
-                    ),
-                }
-                : [];
-        return stray.Concat(CheckLog(found.Path, found.Partition, wasClean, dryRunDisk =>
-            {
-                using var directory = LogDirectory.Open(dryRunDisk, root, default);
-                return directory.OpenLog(found, GetConfig(found.Partition.Topic), SystemClock.Instance.WallMs);
-            }));
+        OpenedLog? opened = null;
+        var problems = CheckLog(found.Path, found.Partition, wasClean, dryRunDisk =>
+        {
+            using var directory = LogDirectory.Open(dryRunDisk, root, default);
+            return opened = directory.OpenLog(found, GetConfig(found.Partition.Topic), SystemClock.Instance.WallMs);
+        });
+        return forecast.Check(found, opened?.Log) is { } unused ? [unused, .. problems] : problems;
     }
 
     private IEnumerable<DataProblem> CheckStandaloneLog(string folder)

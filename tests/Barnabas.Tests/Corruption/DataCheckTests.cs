@@ -111,6 +111,27 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Fact]
+    public void Removed_partition_is_reported()
+    {
+        _opened = new OpenedDirectory(Clean);
+        Directory.Delete(_opened.At(Rolling), recursive: true);
+        Assert.Equal([new(_opened.At(Rolling), "the partition's directory is missing", "creates an empty log")], Check(""));
+        Assert.Empty(Check("rolling-4-1"));
+    }
+
+    [Fact]
+    public async Task Partition_that_is_not_assigned_is_reported_before_it_becomes_a_stray()
+    {
+        _opened = new OpenedDirectory(Clean);
+        var path = Directory.CreateDirectory(_opened.At("rolling-4-99")).FullName;
+        File.Copy(_opened.At($"{Rolling}/partition.metadata"), Path.Join(path, "partition.metadata"));
+        var problem = Assert.Single(Check(""));
+        Assert.Equal((path, "renames it with the suffix -stray and ignores it"), (problem.Path, problem.Start));
+        Assert.Equal("", await _opened.OpenAsync());
+        Assert.Single(Directory.GetDirectories(_opened.At(""), "rolling-4-99.*-stray"));
+    }
+
+    [Fact]
     public void Malformed_checkpoint_that_startup_ignores_is_reported()
     {
         _opened = new OpenedDirectory(Clean);

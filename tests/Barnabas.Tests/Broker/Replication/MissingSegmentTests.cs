@@ -16,6 +16,7 @@ namespace Barnabas.Tests.Broker.Replication;
 public sealed class MissingSegmentTests : IAsyncDisposable
 {
     private const string All = "0 1 2 3 4 5 6 7 8";
+    private const string StaysOffline = "leaves the partition offline unless another replica leads";
 
     private readonly int _port = Ports.Take();
     private readonly Stack<TestNode> _nodes = [];
@@ -119,16 +120,34 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         AssertReplicas("2 3 4 5 6 7 8");
     }
 
-    [Fact]
-    public async Task Crashed_last_leader_without_its_newest_segments_stays_offline()
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Last_leader_without_its_newest_segments_stays_offline(bool hasCrashed)
     {
         await StartAsync(minIsr: 1);
         await StopBothAsync();
-        Damage(_leader, 6, hasCrashed: true);
+        Damage(_leader, 6, hasCrashed: hasCrashed);
         Damage(_leader, 8);
+        Assert.Contains(new DataCheck(_leader.Data).Run(default), problem =>
+            problem is { Description: "the log lacks committed records at its end", Start: StaysOffline }
+        );
         await _leader.Start();
         Assert.Null(_leader.Replicas.Find("t", 0));
         await _leader.Stop();
+        await _leader.Start();
+        Assert.Null(_leader.Replicas.Find("t", 0));
+    }
+
+    [Fact]
+    public async Task Verification_predicts_that_a_removed_last_leader_stays_offline()
+    {
+        await StartAsync(minIsr: 1);
+        await StopBothAsync();
+        Assert.Empty(new DataCheck(_leader.Data).Run(default));
+        Directory.Delete(_leader.At("data/t-0"), recursive: true);
+        Assert.Equal(
+            [new(Path.Join(_leader.Data, "t-0"), "the partition's directory is missing", StaysOffline)],
+            new DataCheck(_leader.Data).Run(default)
+        );
         await _leader.Start();
         Assert.Null(_leader.Replicas.Find("t", 0));
     }
