@@ -17,11 +17,18 @@ internal sealed class MetadataExecutor
     /// <param name="background">A dedicated loop for the jobs, which may block.</param>
     /// <param name="report">Logs a warning.</param>
     /// <param name="fail">Fails the node. Called on the metadata loop.</param>
-    public MetadataExecutor(Loop loop, Loop background, Action<string> report, Action<Exception> fail)
+    /// <param name="mayWaitForever">Returns whether a lasting shortage need not fail the node. Called on the metadata loop.</param>
+    public MetadataExecutor(Loop loop, Loop background, Action<string> report, Action<Exception> fail, Func<bool> mayWaitForever)
     {
         _loop = loop;
         _fail = fail;
-        _jobs = new MetadataJobQueue(background, report, PostFailure);
+        _jobs = new MetadataJobQueue(background, report, PostFailure, cause => Post(() =>
+            {
+                if (!mayWaitForever())
+                {
+                    fail(cause);
+                }
+            }));
     }
 
     /// <summary>

@@ -16,11 +16,13 @@ internal readonly record struct MetadataJob(Action Run, Action Release);
 /// <param name="loop">The dedicated loop.</param>
 /// <param name="report">Logs when the queue starts waiting and when it resumes.</param>
 /// <param name="fail">Receives the exception of a failed job.</param>
-internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<Exception> fail)
+/// <param name="overdue">Receives each error of a job that has waited for <see cref="MetadataWriteRetry.MaxWaitMs"/>.</param>
+internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<Exception> fail, Action<Exception> overdue)
 {
     private const long RetryUs = 500_000;
     private readonly Queue<MetadataJob> _jobs = new();
     private ActionTimer? _retryTimer;
+    private long? _firstFailureUs;
     private bool _mayWait,
         _isWaiting,
         _isPaused;
@@ -88,6 +90,12 @@ internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<
             catch (ResourceExhaustedException e) when (_mayWait)
             {
                 ReportState(isWaiting: true, $"cannot write the metadata log; metadata changes wait until the write succeeds: {e.Message}");
+                _firstFailureUs ??= loop.NowUs;
+                if (loop.NowUs - _firstFailureUs >= MetadataWriteRetry.MaxWaitMs * 1000)
+                {
+                    overdue(e);
+                }
+
                 _retryTimer ??= new ActionTimer(RunAll);
                 loop.Timers.Set(_retryTimer, loop.NowUs + RetryUs);
                 return;
@@ -99,6 +107,7 @@ internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<
             }
 
             _jobs.Dequeue();
+            _firstFailureUs = null;
         }
 
         ReportState(isWaiting: false, "metadata log writes have resumed");

@@ -41,10 +41,8 @@ internal sealed class MetadataWriteRetry
     public bool IsWaiting => _write is not null;
 
     /// <summary>Whether a shortage may be waited out. Startup and shutdown must finish instead, and report the error.</summary>
-    public bool MayWait => _context.HasBeenReady && !_isStopped && (IsOnlyVoter || !(_context.NowMs - _firstFailureMs >= MaxWaitMs));
-
-    // The metadata of the only voter cannot become outdated.
-    private bool IsOnlyVoter => _context.Node.Raft.IsVoter && !_context.HasOtherVoters;
+    public bool MayWait =>
+        _context.HasBeenReady && !_isStopped && (_context.IsOnlyVoter || !(_context.NowMs - _firstFailureMs >= MaxWaitMs));
 
     /// <summary>Runs a write that may be repeated, now and then until it succeeds. Throws its error if it must not wait.</summary>
     public void Run(Action write)

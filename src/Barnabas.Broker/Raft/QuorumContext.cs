@@ -37,6 +37,9 @@ internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop 
         set => _status = value;
     }
 
+    /// <summary>Whether this node is the whole quorum, so that its metadata cannot become outdated.</summary>
+    public bool IsOnlyVoter => Node.Raft.IsVoter && !HasOtherVoters;
+
     /// <inheritdoc cref="QuorumDriver.HasOtherVoters"/>
     public bool HasOtherVoters
     {

@@ -67,7 +67,8 @@ public sealed class QuorumDriver
             Loop,
             new Loop("metadata-sync", dependencies.Background, dependencies.Clock),
             dependencies.Node.Report,
-            Fail
+            Fail,
+            () => _context.IsOnlyVoter
         );
         _writes = new MetadataWriteRetry(_context, _executor, Drain);
         _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", dependencies.Background, dependencies.Clock));
