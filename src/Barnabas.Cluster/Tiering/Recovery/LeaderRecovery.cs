@@ -246,7 +246,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         End();
     }
 
-    // Only decided records are uploaded. The marker of a transaction that is open in them is therefore lost, and no coordinator repeats it.
+    // Only decided records are uploaded. The marker of a transaction that is open in them is therefore lost, and may never be repeated.
     private void AbortLostTransactions()
     {
         var view = Replica.View;
@@ -261,6 +261,10 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
 
     private void Abort(ProducerDescription producer)
     {
+        Tier.Warn(
+            $"{Owner.Partition} has lost the marker of producer {producer.ProducerId}'s transaction at offset "
+                + $"{producer.TransactionFirstOffset}, and aborts that transaction, although it may have been committed"
+        );
         var nowMs = Owner.Loop.NowWallMs;
         using var marker = MarkerBatch.CreateAbort(producer, nowMs);
         var length = marker.Written.Length;

@@ -235,6 +235,7 @@ public sealed class LeaderRecoveryTests : RestoredNodes
         Assert.Equal(8, Partition.Write("X"));
         var fetched = Partition.Fetch(0, isReadCommitted: true);
         Assert.Equal((9, 0), (fetched.LastStableOffset, Assert.Single(fetched.AbortedTransactions!).FirstOffset));
+        Assert.Contains("transaction at offset 0, and aborts", Node.Log);
     }
 
     [Fact]
