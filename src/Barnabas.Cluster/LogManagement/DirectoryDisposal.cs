@@ -14,15 +14,18 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="DeleteDelayMs">The time until its files are deleted, or null to keep them as stray.</param>
 internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartition Partition, string Path, long? DeleteDelayMs)
 {
-    /// <summary>Returns whether the path still holds the unwanted log. If it is null, only the next startup retries a rename.</summary>
+    /// <summary>Returns whether the path still holds the unwanted log. If it is null, a denied rename waits for the next startup.</summary>
     public Func<bool>? CanRetry { get; init; }
+
+    /// <summary>Whether an earlier rename has failed.</summary>
+    public bool IsRetry { get; init; }
 }
 
 /// <summary>
 /// Renames unwanted partition directories in batches that share a sync, and removes them later. Partition directories in an offline log
 /// directory are left for the next startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, BusyNames busy)
+internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 {
     // A leader change waits for at most this many renames and one sync.
     private const int MaxBatch = 250;
@@ -30,6 +33,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, 
     private const long ShortageRetryMs = 1_000;
     private readonly Queue<(UnwantedDirectory Unwanted, Action? Done)> _queued = new();
     private readonly HashSet<ActionTimer> _removals = [];
+    private readonly Dictionary<string, TopicPartition> _stalled = new(StringComparer.Ordinal); // by path
     private bool _isScheduled;
     private bool _isStopped; // read by the removal loop
 
@@ -39,6 +43,12 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, 
         _queued.Enqueue((unwanted, done));
         Schedule();
     }
+
+    /// <summary>
+    /// Returns whether a directory of the partition awaits resources for its rename. A new replica would adopt its files, or become a
+    /// second copy in another log directory.
+    /// </summary>
+    public bool IsStalled(TopicPartition partition) => _stalled.ContainsValue(partition);
 
     /// <summary>Renames all queued directories now.</summary>
     public void Flush()
@@ -111,14 +121,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, 
         dependencies.Loop.Timers.Set(removal, dependencies.Loop.DueIn(delayMs));
     }
 
-    private void Retry(UnwantedDirectory unwanted) => RunDiskOperation(unwanted.Directory, $"deleting {unwanted.Partition}", () =>
-        {
-            if (unwanted.CanRetry!())
-            {
-                Add(unwanted);
-                Flush();
-            }
-        });
+    private void Retry(UnwantedDirectory unwanted, long delayMs) => RunLater(delayMs, () => Add(unwanted with { IsRetry = true }));
 
     private void Schedule()
     {
@@ -187,27 +190,37 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies, 
         {
             try
             {
-                renamed = directory.Files.SetAside(path, partition, dependencies.Randomness.NextUuid(), isDeleted: delayMs is not null);
+                if (!unwanted.IsRetry || unwanted.CanRetry?.Invoke() != false)
+                {
+                    renamed = directory.Files.SetAside(path, partition, dependencies.Randomness.NextUuid(), isDeleted: delayMs is not null);
+                }
             }
             catch (DiskAccessException) when (unwanted.CanRetry is not null)
             {
-                RunLater(RetryMs, () => Retry(unwanted));
+                Retry(unwanted, RetryMs);
                 throw;
             }
-            catch (ResourceExhaustedException) when (delayMs is not null)
+            catch (DiskFullException) when (delayMs is not null)
             {
                 // The disk has no space for the longer name. Remove the directory immediately, which frees space.
                 directory.Files.Remove(path);
             }
         });
-        if (!hasEnded)
+        if (hasEnded)
         {
-            // A new replica would adopt the files, or become a second copy in another log directory.
-            busy.Add(partition);
-            RunLater(ShortageRetryMs, () => Add(unwanted, () => busy.Release(partition)));
+            _stalled.Remove(path);
+            return renamed;
         }
 
-        return renamed;
+        if (_stalled.TryAdd(path, partition))
+        {
+            dependencies.Report(
+                $"cannot rename {path} for lack of disk space or file descriptors, and will retry; a new {partition} waits"
+            );
+        }
+
+        Retry(unwanted, ShortageRetryMs);
+        return null;
     }
 
     // Returns false if the operation has lacked a resource. Unless the caller repeats it, the next startup does.

@@ -41,7 +41,7 @@ public sealed class LocalReplicas
     {
         _dependencies = dependencies;
         _rounds = new ChangeRounds(dependencies.Loop);
-        _disposal = new DirectoryDisposal(dependencies, _busy);
+        _disposal = new DirectoryDisposal(dependencies);
         Assignments = new DirectoryAssignments(dependencies, () => _image);
         _inspector = new ReplicaInspector(
             dependencies.NodeId,

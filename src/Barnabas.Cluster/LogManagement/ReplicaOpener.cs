@@ -213,6 +213,12 @@ internal sealed class ReplicaOpener
         }
 
         var name = new TopicPartition(topic.Name, index);
+        if (_disposal.IsStalled(name))
+        {
+            Retry([new MissingPartitions(topic.Name, topicId, [index])], RetryUs);
+            return null;
+        }
+
         var requested = _replicas.Moves.TakePreferredDirectory(name);
         var facts = Inspect(topic, index, []) with { HasRequestedDirectory = requested is not null };
         if (ReplicaRules.Decide(facts) is { Action: not ReplicaAction.Create } decision)
@@ -289,8 +295,8 @@ internal sealed class ReplicaOpener
         {
             // The directory may belong to a topic that is being deleted, so the creation is retried. The others need not wait for that.
             directory.Health.Failures.Report(FailureKind.Creation, $"{taken.Partition}", error);
-            Retry([.. planned.Where(failed => failed.Log.Partition != taken.Partition)], delayUs: 0);
-            Retry([.. planned.Where(failed => failed.Log.Partition == taken.Partition)], RetryUs);
+            RetryPlanned([.. planned.Where(failed => failed.Log.Partition != taken.Partition)], delayUs: 0);
+            RetryPlanned([.. planned.Where(failed => failed.Log.Partition == taken.Partition)], RetryUs);
             return;
         }
 
@@ -306,22 +312,20 @@ internal sealed class ReplicaOpener
             _dependencies.Report($"cannot create {names} yet, and will retry: {error.Message}");
         }
 
-        Retry(planned, RetryUs);
+        RetryPlanned(planned, RetryUs);
     }
 
-    private void Retry(PlannedLog[] planned, long delayUs)
-    {
-        List<MissingPartitions> missing =
-        [
-            .. planned
-                .Select(failed => failed.Log)
-                .GroupBy(log => log.TopicId)
-                .Select(logs => new MissingPartitions(
-                    logs.First().Partition.Topic,
-                    logs.Key,
-                    [.. logs.Select(log => log.Partition.Partition)]
-                )),
-        ];
+    private void RetryPlanned(PlannedLog[] planned, long delayUs) =>
+        Retry(
+            [
+                .. from failed in planned
+                group failed.Log.Partition by failed.Log.TopicId into names
+                select new MissingPartitions(names.First().Topic, names.Key, [.. names.Select(name => name.Partition)]),
+            ],
+            delayUs
+        );
+
+    // A timer does not count as an unfinished creation, so neither the startup nor a request waits for it.
+    private void Retry(List<MissingPartitions> missing, long delayUs) =>
         _dependencies.Loop.Timers.Set(new ActionTimer(() => Creations.Add(Image.EndOffset, missing)), _dependencies.Loop.NowUs + delayUs);
-    }
 }

@@ -92,7 +92,31 @@ public sealed class ShortageTests : IDisposable
 
         _fixture.Disk.Before = null;
         _fixture.Advance(1_000);
+        _fixture.Advance(1_000);
         Assert.Equal(0, _fixture.Find()!.View.LogEndOffset);
         Assert.Single(_fixture.ListDirectory("a"), name => name.EndsWith("-stray", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Startup_does_not_wait_for_the_rename_of_a_stray()
+    {
+        var topic = _fixture.CreateTopic("t");
+        _fixture.Fill(2);
+        _fixture.Stop();
+        _fixture.DeleteTopic(topic);
+        _fixture.CreateTopic("t", id: 8);
+        _fixture.Disk.Before = (call, path) =>
+            _ = call == "rename" && path == _fixture.At("a/t-0") ? throw new DiskFullException("no space", 28) : 0;
+        _fixture.Start();
+        _fixture.Pump();
+        _fixture.Advance(1_000);
+        Assert.True(_fixture.HasStarted);
+        Assert.Null(_fixture.Find());
+        Assert.Single(_fixture.Reports, report => report.StartsWith("cannot rename", StringComparison.Ordinal));
+
+        _fixture.Disk.Before = null;
+        _fixture.Advance(1_000);
+        _fixture.Advance(1_000);
+        Assert.Equal(0, _fixture.Find()!.View.LogEndOffset);
     }
 }

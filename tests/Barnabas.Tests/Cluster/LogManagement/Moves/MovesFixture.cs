@@ -83,6 +83,9 @@ internal sealed class MovesFixture : IDisposable
 
     public List<string> Reports { get; } = [];
 
+    /// <summary>Whether the latest <see cref="Start"/> has finished.</summary>
+    public bool HasStarted { get; private set; }
+
     /// <summary>Whether changes arrive as snapshots instead of records.</summary>
     public bool PublishesSnapshots { get; set; }
 
@@ -315,7 +318,8 @@ internal sealed class MovesFixture : IDisposable
         }
 
         _image = _builder.Build(_image.EndOffset, 1, 1);
-        Replicas.Start(found, [], _image, () => { });
+        HasStarted = false;
+        Replicas.Start(found, [], _image, () => HasStarted = true);
     }
 
     /// <summary>Shuts down as the broker does, closing every log in an online directory.</summary>
