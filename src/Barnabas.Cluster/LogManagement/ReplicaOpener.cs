@@ -111,7 +111,7 @@ internal sealed class ReplicaOpener
         }
     }
 
-    /// <summary>Opens the replica of a recovered log, or disposes of the log if its partition was removed meanwhile.</summary>
+    /// <summary>Opens or closes a recovered log, or disposes of it if its partition was removed meanwhile.</summary>
     public void OnRecovered(RecoveringLog recovering, PartitionLog log)
     {
         var directory = recovering.Directory;
@@ -126,8 +126,9 @@ internal sealed class ReplicaOpener
             return;
         }
 
-        _replicas.Open(topicId, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
-        _disposal.Keep(directory, log);
+        directory.PartitionCount--;
+        OpenOrClose(Image.Topics.Find(topicId)!, log.Partition.Partition, [new FoundLog(topicId, log, directory)]);
+        _replicas.Assignments.Flush();
         recovering.IsPending = false;
         _busy.Release(log.Partition);
     }
@@ -142,11 +143,16 @@ internal sealed class ReplicaOpener
     private bool TryClaim(TopicImage topic, int index)
     {
         var logs = _found.Claim(new TopicPartition(topic.Name, index), topic.Id, _disposal.MarkStray);
-        if (logs.Count == 0)
+        if (logs.Count > 0)
         {
-            return false;
+            OpenOrClose(topic, index, logs);
         }
 
+        return logs.Count > 0;
+    }
+
+    private void OpenOrClose(TopicImage topic, int index, List<FoundLog> logs)
+    {
         var copies = logs.ConvertAll(log => new ReplicaCopy(log.Directory.Files, log.Log.DirectoryPath, log.Log));
         var facts = Inspect(topic, index, copies);
         var decision = ReplicaRules.Decide(facts);
@@ -156,14 +162,13 @@ internal sealed class ReplicaOpener
         {
             kept.ForEach(_found.Close);
             KeepOffline(topic, index, decision, facts, kept);
-            return true;
+            return;
         }
 
         var (_, log, directory) = kept[0];
         directory.PartitionCount++;
         _replicas.Open(topic.Id, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
         _disposal.Keep(directory, log);
-        return true;
     }
 
     private void KeepOffline(TopicImage topic, int index, ReplicaDecision decision, ReplicaFacts facts, List<FoundLog> closed)

@@ -58,7 +58,7 @@ public static class ReplicaRules
         ),
         new(
             ReplicaReason.StillOutdated,
-            "The copy was reported as outdated. It may not lack records, or it has a gap and is in the ELR",
+            "The copy was reported as outdated, and either must be complete, or has a gap and is in the ELR",
             // A controller of Kafka or of an earlier release leaves an outdated replica in the ELR.
             facts =>
                 facts is { HasCopy: true, Placement: Placement.ReportedOutdated }
@@ -83,7 +83,7 @@ public static class ReplicaRules
         ),
         new(
             ReplicaReason.InterruptedMove,
-            "The source of an interrupted move is absent, and the replica may not lack records",
+            "The source of an interrupted move is absent, and the replica must be complete",
             facts => facts is { HasInterruptedMove: true, MayLackRecords: false },
             ReplicaAction.StayOffline,
             ReplicaReport.Missing

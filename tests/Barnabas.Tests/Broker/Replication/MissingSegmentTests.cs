@@ -120,8 +120,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         AssertReplicas("2 3 4 5 6 7 8");
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Last_leader_without_its_newest_segments_stays_offline(bool hasCrashed)
+    [Theory, InlineData(true, "off"), InlineData(true, "on"), InlineData(false, "off")]
+    public async Task Last_leader_without_its_newest_segments_stays_offline(bool hasCrashed, string backgroundRecovery)
     {
         await StartAsync(minIsr: 1);
         await StopBothAsync();
@@ -130,7 +130,9 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Assert.Contains(new DataCheck(_leader.Data).Run(default), problem =>
             problem is { Description: "the log lacks committed records at its end", Start: StaysOffline }
         );
+        _leader.Settings.Add($"barnabas.log.recovery.background={backgroundRecovery}");
         await _leader.Start();
+        Polling.Until(() => Partition.GetDirectory(3) == DirectoryIds.Lost);
         Assert.Null(_leader.Replicas.Find("t", 0));
         await _leader.Stop();
         await _leader.Start();
