@@ -39,22 +39,7 @@ internal sealed class MirrorManager
     }
 
     /// <inheritdoc cref="BrokerMirrors.Describe"/>
-    public void Describe(string name, Action<DescribeStatisticsResponse> respond) =>
-        _local.Post(() =>
-        {
-            var response = new DescribeStatisticsResponse
-            {
-                Mirrors = [.. _mirrors.Where(entry => name.Length == 0 || entry.Key == name).Select(entry => entry.Value.Describe())],
-            };
-            AsyncSteps.RunConcurrently(
-                response.Mirrors.Select(mirror => new Action<Action>(done => _local.DescribeLedPartitions(mirror.Name, partitions =>
-                    {
-                        mirror.Partitions = partitions;
-                        done();
-                    }))),
-                () => respond(response)
-            );
-        });
+    public void Describe(string name, Action<DescribeStatisticsResponse> respond) => _local.Post(() => _ = DescribeAsync(name, respond));
 
     /// <summary>Closes all mirrors.</summary>
     public void Stop() =>
@@ -64,6 +49,13 @@ internal sealed class MirrorManager
             Reconcile();
             _local.Close();
         });
+
+    private async Procedure DescribeAsync(string name, Action<DescribeStatisticsResponse> respond)
+    {
+        var mirrors = _mirrors.Where(entry => name.Length == 0 || entry.Key == name).Select(entry => entry.Value.Describe()).ToList();
+        await Procedure.ForEach(mirrors, async mirror => mirror.Partitions = await _local.DescribeLedPartitionsAsync(mirror.Name));
+        respond(new DescribeStatisticsResponse { Mirrors = mirrors });
+    }
 
     private void Reconcile()
     {

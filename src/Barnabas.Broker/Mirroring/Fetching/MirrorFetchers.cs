@@ -113,7 +113,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     {
         var partitions = _unplaced;
         _unplaced = [];
-        RequestMetadata(partitions, _lookupRotation, (metadata, error) =>
+        _ = RequestMetadataAsync(partitions, _lookupRotation, (metadata, error) =>
         {
             var topics = metadata?.Topics.ToLookup(topic => topic.Name);
             foreach (var partition in partitions.Where(partition => !partition.IsStopped))
@@ -124,7 +124,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
                 }
             }
 
-            SourceEndCheck.Send(source, partitions);
+            _ = SourceEndCheck.SendAsync(source, partitions);
 
             // A fetch starts only now, because the source would otherwise hold the first partition's fetch while the others wait.
             _fetchers.ToList().ForEach(fetcher => fetcher.FetchNext());
@@ -142,8 +142,8 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     {
         if (_fetchers.Count > 0)
         {
-            RequestMetadata([.. _partitions.Values], _checkRotation, static (_, _) => { });
-            SourceEndCheck.Send(source, _partitions.Values);
+            _ = RequestMetadataAsync([.. _partitions.Values], _checkRotation, static (_, _) => { });
+            _ = SourceEndCheck.SendAsync(source, _partitions.Values);
             ScheduleLeaderCheck();
         }
     }
@@ -157,22 +157,25 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     }
 
     /// <summary>Passes the metadata or the error to <paramref name="done"/>, and then checks the partitions' leaders against it.</summary>
-    private void RequestMetadata(List<MirroredPartition> partitions, SourceRotation rotation, Action<MetadataResponse?, string?> done)
+    private async Procedure RequestMetadataAsync(
+        List<MirroredPartition> partitions,
+        SourceRotation rotation,
+        Action<MetadataResponse?, string?> done
+    )
     {
         var requestedUs = Loop.NowUs;
-        source.GetMetadata(partitions.Select(partition => partition.Topic).Distinct(), rotation, Loop, (metadata, address, error) =>
+        var topics = partitions.Select(partition => partition.Topic).Distinct();
+        var (metadata, address, error) = await source.GetMetadataAsync(topics, rotation, Loop);
+        done(metadata, error);
+        var epochs = (metadata?.Topics ?? [])
+            .SelectMany(topic => topic.Partitions, (topic, state) => (Key: (topic.TopicId, state.PartitionIndex), state.LeaderEpoch))
+            .DistinctBy(found => found.Key)
+            .ToDictionary();
+        var isAdvertised = metadata is not null && SourceCluster.IsAdvertised(metadata, address!);
+        foreach (var partition in partitions.Where(partition => epochs.ContainsKey(partition.Key)))
         {
-            done(metadata, error);
-            var epochs = (metadata?.Topics ?? [])
-                .SelectMany(topic => topic.Partitions, (topic, state) => (Key: (topic.TopicId, state.PartitionIndex), state.LeaderEpoch))
-                .DistinctBy(found => found.Key)
-                .ToDictionary();
-            var isAdvertised = metadata is not null && SourceCluster.IsAdvertised(metadata, address!);
-            foreach (var partition in partitions.Where(partition => epochs.ContainsKey(partition.Key)))
-            {
-                partition.CheckLeader(epochs[partition.Key], isAdvertised ? address : null, metadata!.Brokers.Count == 1, requestedUs);
-            }
-        });
+            partition.CheckLeader(epochs[partition.Key], isAdvertised ? address : null, metadata!.Brokers.Count == 1, requestedUs);
+        }
     }
 
     private string? Place(MirroredPartition partition, MetadataResponse metadata, MetadataResponse.MetadataResponseTopic? topic)

@@ -254,7 +254,7 @@ internal sealed class MirroredPartition : ISessionPartition
     {
         if (response.Error == ErrorCode.OffsetOutOfRange)
         {
-            RequestLogStart();
+            _ = RequestLogStartAsync();
         }
         else if (response.Error != ErrorCode.None)
         {
@@ -460,27 +460,25 @@ internal sealed class MirroredPartition : ISessionPartition
         }
     }
 
-    private void RequestLogStart()
+    private async Procedure RequestLogStartAsync()
     {
         var fetcher = _fetcher!;
         var request = OffsetQueries.Create([(Topic, Key.Partition, _leaderEpoch)], Earliest);
         Leave();
-        _owner.Source.Send<ListOffsetsResponse>(fetcher.Address, request, _owner.Loop, (response, error) =>
+        var (response, error) = await _owner.Source.SendAsync<ListOffsetsResponse>(fetcher.Address, request, _owner.Loop);
+        if (IsStopped)
         {
-            if (IsStopped)
-            {
-                return;
-            }
+            return;
+        }
 
-            if (response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, Offset: >= 0 } found] }])
-            {
-                OnLogStart(found.Offset);
-            }
-            else
-            {
-                Retry(error);
-            }
-        });
+        if (response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, Offset: >= 0 } found] }])
+        {
+            OnLogStart(found.Offset);
+        }
+        else
+        {
+            Retry(error);
+        }
     }
 
     private void OnLogStart(long start)

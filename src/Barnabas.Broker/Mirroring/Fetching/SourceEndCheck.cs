@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Reading;
@@ -12,25 +13,21 @@ namespace Barnabas.Broker.Mirroring.Fetching;
 internal static class SourceEndCheck
 {
     /// <summary>Checks the partitions whose leader has not passed yet. Call on the source's loop.</summary>
-    public static void Send(SourceCluster source, IEnumerable<MirroredPartition> partitions)
-    {
-        foreach (var led in partitions.Where(each => each.UncheckedLeader is not null).GroupBy(each => each.UncheckedLeader!))
+    public static Procedure SendAsync(SourceCluster source, IEnumerable<MirroredPartition> partitions) =>
+        Procedure.ForEach(partitions.Where(each => each.UncheckedLeader is not null).GroupBy(each => each.UncheckedLeader!), async led =>
         {
             var sent = led.ToLookup(each => (each.Topic, each.Key.Partition), each => (Partition: each, each.Position.LeaderEpoch));
             var request = OffsetQueries.Create(
                 led.Select(each => (each.Topic, each.Key.Partition, each.Position.LeaderEpoch)),
                 SpecialOffsets.Latest
             );
-            source.Send<ListOffsetsResponse>(led.Key, request, source.Pool.Loop, (response, _) =>
+            var (response, _) = await source.SendAsync<ListOffsetsResponse>(led.Key, request, source.Pool.Loop);
+            foreach (var (topic, result) in (response?.Topics ?? []).SelectMany(t => t.Partitions, (t, result) => (t.Name, result)))
             {
-                foreach (var (topic, result) in (response?.Topics ?? []).SelectMany(t => t.Partitions, (t, result) => (t.Name, result)))
+                foreach (var (partition, leaderEpoch) in sent[(topic, result.PartitionIndex)])
                 {
-                    foreach (var (partition, leaderEpoch) in sent[(topic, result.PartitionIndex)])
-                    {
-                        partition.OnEndListed(leaderEpoch, result.ErrorCode, result.Offset);
-                    }
+                    partition.OnEndListed(leaderEpoch, result.ErrorCode, result.Offset);
                 }
-            });
-        }
-    }
+            }
+        });
 }

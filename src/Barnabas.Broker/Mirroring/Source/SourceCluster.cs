@@ -14,7 +14,7 @@ internal sealed class SourceRotation
 }
 
 /// <summary>
-/// Sends a mirror's requests, other than fetches, to its source cluster. A callback receives the response, or null and the reason. Owned by
+/// Sends a mirror's requests, other than fetches, to its source cluster. A caller receives the response, or null and the reason. Owned by
 /// the source's loop; any thread may send.
 /// </summary>
 /// <param name="access">The addresses and credentials.</param>
@@ -47,54 +47,43 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
     public static HostAndPort? ToAddress(string host, int port) =>
         host.Length > 0 && port is > 0 and <= ushort.MaxValue ? new HostAndPort(host, port) : null;
 
-    /// <summary>Sends a request to one broker. <paramref name="done"/> runs on <paramref name="replyTo"/>.</summary>
+    /// <summary>Sends a request to one broker. Completes on <paramref name="replyTo"/>.</summary>
     /// <remarks>If the request is optional and the broker does not support it, there is neither a response nor a reason.</remarks>
-    public void Send<TResponse>(
+    public Procedure<(TResponse? Response, string? Error)> SendAsync<TResponse>(
         HostAndPort address,
         IMessage request,
         Loop replyTo,
-        Action<TResponse?, string?> done,
         short minVersion = 0,
         short maxVersion = short.MaxValue,
         bool isOptional = false
     )
-        where TResponse : class, IMessage<TResponse> =>
-        loop.Post(
-            new ActionTask(() =>
-            {
-                void Reply(TResponse? response, string? error) => replyTo.Post(new ActionTask(() => done(response, error)));
-                if (_isClosed || access.Problem is not null)
+        where TResponse : class, IMessage<TResponse> => Procedure.FromCallback<(TResponse?, string?)>(replyTo, reply => loop.Post(
+                new ActionTask(() =>
                 {
-                    Reply(null, access.Problem ?? "the connection settings have changed");
-                    return;
-                }
+                    if (_isClosed || access.Problem is not null)
+                    {
+                        reply((null, access.Problem ?? "the connection settings have changed"));
+                        return;
+                    }
 
-                var connection = Pool.GetConnection(address);
-                var call = new PeerCall<TResponse>(request, (response, failure) =>
-                    Reply(
-                        response,
-                        response is not null || (isOptional && failure == PeerFailure.Unsupported)
-                            ? null
-                            : access.Explain(connection, failure)
-                    )
-                )
-                {
-                    MinVersion = minVersion,
-                    MaxVersion = maxVersion,
-                };
-                connection.Send(call, TimeoutMs);
-            })
-        );
+                    var connection = Pool.GetConnection(address);
+                    var call = new PeerCall<TResponse>(request, (response, failure) =>
+                    {
+                        var isExpected = response is not null || (isOptional && failure == PeerFailure.Unsupported);
+                        reply((response, isExpected ? null : access.Explain(connection, failure)));
+                    }) { MinVersion = minVersion, MaxVersion = maxVersion };
+                    connection.Send(call, TimeoutMs);
+                })
+            ));
 
     /// <summary>
     /// Requests the metadata of some topics, or of all if <paramref name="topics"/> is null. Tries each known broker and then each
-    /// bootstrap address. <paramref name="done"/> runs on <paramref name="replyTo"/>, and also receives the address that responded.
+    /// bootstrap address. Completes on <paramref name="replyTo"/>, and also returns the address that responded.
     /// </summary>
-    public void GetMetadata(
+    public Procedure<(MetadataResponse? Metadata, HostAndPort? Address, string? Error)> GetMetadataAsync(
         IEnumerable<string>? topics,
         SourceRotation rotation,
-        Loop replyTo,
-        Action<MetadataResponse?, HostAndPort?, string?> done
+        Loop replyTo
     )
     {
         var request = new MetadataRequest
@@ -102,47 +91,7 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
             Topics = topics?.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic }).ToList(),
             AllowAutoTopicCreation = false,
         };
-        loop.Post(
-            new ActionTask(() =>
-            {
-                var first = _brokers.Length == 0 ? 0 : rotation.Next++ % _brokers.Length;
-                Attempt(new Queue<HostAndPort>(_brokers[first..].Union(_brokers).Union(access.Addresses)), null);
-            })
-        );
-
-        void Attempt(Queue<HostAndPort> addresses, string? firstError)
-        {
-            if (!addresses.TryDequeue(out var address))
-            {
-                replyTo.Post(new ActionTask(() => done(null, null, firstError ?? "bootstrap.servers has no valid address")));
-                return;
-            }
-
-            Send<MetadataResponse>(
-                address,
-                request,
-                loop,
-                (response, error) =>
-                {
-                    if (response is not { ErrorCode: ErrorCode.None, Brokers.Count: > 0, ClusterId.Length: > 0 })
-                    {
-                        Attempt(addresses, firstError ?? error ?? $"{address} has no metadata yet");
-                        return;
-                    }
-
-                    access.OnResponse();
-                    _brokers =
-                    [
-                        .. response
-                            .Brokers.OrderBy(broker => broker.NodeId)
-                            .Select(broker => ToAddress(broker.Host, broker.Port))
-                            .OfType<HostAndPort>(),
-                    ];
-                    replyTo.Post(new ActionTask(() => done(response, address, null)));
-                },
-                FirstMetadataVersionWithTopicIds
-            );
-        }
+        return Procedure.RunOn(loop, replyTo, () => RequestMetadataAsync(request, rotation));
     }
 
     /// <summary>Makes the next request start with the bootstrap addresses, because the known brokers belong to another cluster.</summary>
@@ -157,4 +106,33 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
                 Pool.Close();
             })
         );
+
+    private async Procedure<(MetadataResponse?, HostAndPort?, string?)> RequestMetadataAsync(
+        MetadataRequest request,
+        SourceRotation rotation
+    )
+    {
+        var first = _brokers.Length == 0 ? 0 : rotation.Next++ % _brokers.Length;
+        string? firstError = null;
+        foreach (var address in _brokers[first..].Union(_brokers).Union(access.Addresses))
+        {
+            var (response, error) = await SendAsync<MetadataResponse>(address, request, loop, FirstMetadataVersionWithTopicIds);
+            if (response is { ErrorCode: ErrorCode.None, Brokers.Count: > 0, ClusterId.Length: > 0 })
+            {
+                access.OnResponse();
+                _brokers =
+                [
+                    .. response
+                        .Brokers.OrderBy(broker => broker.NodeId)
+                        .Select(broker => ToAddress(broker.Host, broker.Port))
+                        .OfType<HostAndPort>(),
+                ];
+                return (response, address, null);
+            }
+
+            firstError ??= error ?? $"{address} has no metadata yet";
+        }
+
+        return (null, null, firstError ?? "bootstrap.servers has no valid address");
+    }
 }

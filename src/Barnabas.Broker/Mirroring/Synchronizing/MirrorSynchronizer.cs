@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
@@ -25,8 +24,10 @@ internal sealed class MirrorSynchronizer
     private readonly TargetCluster _local;
     private readonly TopicSynchronizer _topics = new();
     private readonly PromotionNotes _promotionNotes = new();
-    private readonly LoopTimer _syncTimer,
-        _transitionTimer;
+
+    // Overlapping rounds could store an older offset or ACL after a newer one.
+    private readonly RepeatedProcedure _synchronization;
+    private readonly RepeatedProcedure _transitions;
     private GroupSynchronizer _groups;
     private MirrorConfig _config;
     private SourceCluster _source;
@@ -34,9 +35,6 @@ internal sealed class MirrorSynchronizer
     private string? _transitionError;
     private long _syncedUs = -1,
         _nextWarningUs = -1;
-    private bool _isSyncing,
-        _isSyncDue,
-        _isStopped;
 
     public MirrorSynchronizer(TargetCluster local, MirrorConfig config, SourceCluster source)
     {
@@ -44,10 +42,10 @@ internal sealed class MirrorSynchronizer
         _config = config;
         _source = source;
         _groups = new GroupSynchronizer(local);
-        _syncTimer = new LoopTimer(local.Loop, Synchronize);
-        _transitionTimer = new LoopTimer(local.Loop, AdvanceStates);
-        _syncTimer.Set(0);
-        _transitionTimer.Set(0);
+        _synchronization = new RepeatedProcedure(local.Loop, SynchronizeAsync);
+        _transitions = new RepeatedProcedure(local.Loop, AdvanceStatesAsync);
+        _synchronization.Request();
+        _transitions.Request();
     }
 
     /// <summary>Applies the current settings, and starts any promotion or truncation immediately.</summary>
@@ -56,21 +54,14 @@ internal sealed class MirrorSynchronizer
         _config = config;
         _source = source;
         _promotionNotes.RemoveOutdated(_local.Image);
-        if (_transitionTimer.IsSet && topics.Any(IsInTransition))
+        if (!_transitions.IsRunning && topics.Any(IsInTransition))
         {
-            _transitionTimer.Set(0);
+            _transitions.Request();
         }
     }
 
     /// <summary>Synchronizes without waiting for the interval.</summary>
-    public void SynchronizeSoon()
-    {
-        _isSyncDue = _isSyncing;
-        if (!_isSyncing)
-        {
-            _syncTimer.Set(0);
-        }
-    }
+    public void SynchronizeSoon() => _synchronization.Request();
 
     /// <summary>Returns the mirror's status without its partitions.</summary>
     public DescribeStatisticsResponse.Mirror Describe() =>
@@ -87,23 +78,20 @@ internal sealed class MirrorSynchronizer
 
     public void Stop()
     {
-        _isStopped = true;
-        _syncTimer.Cancel();
-        _transitionTimer.Cancel();
+        _synchronization.Stop();
+        _transitions.Stop();
     }
 
     private static bool IsInTransition(MirrorTopic topic) => topic.Settings.State is MirrorState.Promoting or MirrorState.Truncating;
 
-    private void Synchronize()
+    private async Procedure<long?> SynchronizeAsync()
     {
-        // Overlapping rounds could store an older offset or ACL after a newer one.
-        Check.That(!_isSyncing);
         if (_config.IsPaused)
         {
             // A failback pauses the mirror, and changes the groups.
             _groups = new GroupSynchronizer(_local);
             _lastSync = new SyncResult();
-            return;
+            return null;
         }
 
         // An operator turns off the ACLs before fencing the source's producers, and an earlier round must not copy that.
@@ -111,53 +99,34 @@ internal sealed class MirrorSynchronizer
         var copiesAcls = _config.CopiesAcls;
         var startUs = _local.Loop.NowUs;
         var context = new SyncContext(_local, source, _config, () =>
-            !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
+            !_synchronization.IsStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
         );
-        _isSyncing = true;
-        _isSyncDue = false;
-        _topics.Run(context, _groups, (address, confirmed) =>
-            _groups.Run(context, confirmed, () =>
-                AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))
-            )
-        );
-    }
+        var (address, confirmed) = await _topics.RunAsync(context, _groups);
+        await _groups.RunAsync(context, confirmed);
+        await AclSynchronizer.RunAsync(context, address, confirmed, _groups.Groups);
 
-    private void OnSynchronized(SyncResult result, long startUs)
-    {
-        _isSyncing = false;
-        _lastSync = result;
+        var result = _lastSync = context.Result;
         _syncedUs = result is { Error: null, IsIncomplete: false } ? startUs : _syncedUs;
-        if (!_isStopped)
+        if (!_synchronization.IsStopped)
         {
             WarnIfPersistent(result.Error);
-            _syncTimer.Set(
-                _isSyncDue
-                    ? 0
-                    : Math.Min(
-                        _config.SyncIntervalMs,
-                        result.IsIncomplete ? RetryMs
-                            : result.Error is null ? long.MaxValue
-                            : ErrorRetryMs
-                    )
-            );
         }
+
+        var retryMs =
+            result.IsIncomplete ? RetryMs
+            : result.Error is null ? long.MaxValue
+            : ErrorRetryMs;
+        return Math.Min(_config.SyncIntervalMs, retryMs);
     }
 
-    private void AdvanceStates()
+    private async Procedure<long?> AdvanceStatesAsync()
     {
-        var context = new SyncContext(_local, _source, _config, () => !_isStopped);
-        new TopicTransitions(context, _groups, _promotionNotes).Run(() =>
-        {
-            _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
-            if (!_isStopped)
-            {
-                _transitionTimer.Set(
-                    !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
-                    : _transitionError is null ? TransitionIntervalMs
-                    : RetryMs
-                );
-            }
-        });
+        var context = new SyncContext(_local, _source, _config, () => !_transitions.IsStopped);
+        await new TopicTransitions(context, _groups, _promotionNotes).RunAsync();
+        _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
+        return !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
+            : _transitionError is null ? TransitionIntervalMs
+            : RetryMs;
     }
 
     private void WarnIfPersistent(string? error)

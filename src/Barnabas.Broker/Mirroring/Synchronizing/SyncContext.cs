@@ -1,7 +1,9 @@
+using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
@@ -15,51 +17,51 @@ internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, Mi
 {
     public SyncResult Result { get; } = new();
 
-    /// <summary>Runs a step for each item concurrently, and then <paramref name="done"/>.</summary>
-    public static void ForEach<T>(IEnumerable<T> items, Action<T, Action> step, Action done) =>
-        AsyncSteps.RunConcurrently(items.Select(item => new Action<Action>(next => step(item, next))), done);
+    /// <summary>Sends a request to a source broker. If there is no response, records the reason and returns null.</summary>
+    public async Procedure<TResponse?> SendAsync<TResponse>(
+        HostAndPort address,
+        IMessage request,
+        short minVersion = 0,
+        short maxVersion = short.MaxValue,
+        bool isOptional = false
+    )
+        where TResponse : class, IMessage<TResponse>
+    {
+        var (response, error) = await Source.SendAsync<TResponse>(address, request, Local.Loop, minVersion, maxVersion, isOptional);
+        Result.AddError(error);
+        return response;
+    }
 
-    /// <summary>Sets keys of a mirror topic, unless the topic or the synchronizer has changed in the meantime.</summary>
-    public void SetConfigs(MirrorTopic topic, IEnumerable<KeyValuePair<string, string?>> values, Action<bool> done)
+    /// <summary>Sets keys of a mirror topic. Returns false if that fails, or the topic or the synchronizer has changed.</summary>
+    public async Procedure<bool> SetConfigsAsync(MirrorTopic topic, IEnumerable<KeyValuePair<string, string?>> values)
     {
         if (!IsActive() || !topic.IsCurrent(Local.Image))
         {
-            done(false);
-            return;
+            return false;
         }
 
-        Local.SetConfigs(new ConfigResource(ConfigKind.Topic, topic.Name), values, error =>
-        {
-            // A rejection is expected if another request has changed the state first.
-            if (topic.IsCurrent(Local.Image))
-            {
-                Result.AddTopicError(topic.Name, "update", error);
-            }
+        var error = await Local.SetConfigsAsync(new ConfigResource(ConfigKind.Topic, topic.Name), values);
 
-            done(error.IsNone);
-        });
+        // A rejection is expected if another request has changed the state first.
+        if (topic.IsCurrent(Local.Image))
+        {
+            Result.AddTopicError(topic.Name, "update", error);
+        }
+
+        return error.IsNone;
     }
 
     /// <summary>Sets a topic's state to failed.</summary>
-    public void Fail(MirrorTopic topic, string reason, Action done) =>
-        SetConfigs(
-            topic,
-            [
-                new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Failed)),
-                new(MirrorTopicSettings.ReasonKey, reason),
-            ],
-            isSet =>
-            {
-                if (isSet)
-                {
-                    Local.Broker.Log.Warn(
-                        "mirror",
-                        $"The mirror '{Config.Name}' has stopped the topic '{topic.Name}': {reason}. "
-                            + "Its records are kept. Promote or resync the topic"
-                    );
-                }
-
-                done();
-            }
-        );
+    public async Procedure FailAsync(MirrorTopic topic, string reason)
+    {
+        var state = MirrorTopicSettings.FormatState(MirrorState.Failed);
+        if (await SetConfigsAsync(topic, [new(MirrorTopicSettings.StateKey, state), new(MirrorTopicSettings.ReasonKey, reason)]))
+        {
+            Local.Broker.Log.Warn(
+                "mirror",
+                $"The mirror '{Config.Name}' has stopped the topic '{topic.Name}': {reason}. "
+                    + "Its records are kept. Promote or resync the topic"
+            );
+        }
+    }
 }

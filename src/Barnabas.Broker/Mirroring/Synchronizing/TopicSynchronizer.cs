@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Broker.Mirroring.Synchronizing.Groups;
@@ -28,51 +29,40 @@ internal sealed class TopicSynchronizer
     // The consecutive rounds in which each topic was missing, and the brokers that reported that.
     private Dictionary<Uuid, (int Rounds, HashSet<HostAndPort> Brokers)> _missing = [];
 
-    /// <summary>
-    /// Runs one round. <paramref name="done"/> receives the source broker that responded, or null, and the mirroring topics that the source
-    /// still has.
-    /// </summary>
-    public void Run(SyncContext context, GroupSynchronizer groups, Action<HostAndPort?, List<MirrorTopic>> done) =>
-        context.Source.GetMetadata(null, _rotation, context.Local.Loop, (metadata, address, error) =>
-        {
-            context.Result.AddError(error);
-            context.Result.IsIncomplete = !context.IsActive();
-            if (metadata is null || !context.IsActive())
-            {
-                done(null, []);
-            }
-            else if (context.Config.ClusterId is null)
-            {
-                StoreClusterId(context, metadata.ClusterId!, () => done(null, []));
-            }
-            else
-            {
-                Compare(context, groups, metadata, address!, done);
-            }
-        });
-
-    // The change of the mirror's settings starts the next round.
-    private static void StoreClusterId(SyncContext context, string clusterId, Action done)
+    /// <summary>Runs one round. Returns the source broker that responded, or null, and the mirroring topics that the source still has.</summary>
+    public async Procedure<(HostAndPort? Address, List<MirrorTopic> Confirmed)> RunAsync(SyncContext context, GroupSynchronizer groups)
     {
-        context.Result.IsIncomplete = true;
-        context.Local.SetConfigs(
-            ConfigResource.ClusterDefault,
-            [new(MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId), clusterId)],
-            error =>
-            {
-                context.Result.AddError("cannot store the source's cluster ID", error);
-                context.Result.IsIncomplete = error.IsNone;
-                done();
-            }
-        );
+        var (metadata, address, error) = await context.Source.GetMetadataAsync(null, _rotation, context.Local.Loop);
+        context.Result.AddError(error);
+        context.Result.IsIncomplete = !context.IsActive();
+        if (metadata is null || !context.IsActive())
+        {
+            return (null, []);
+        }
+
+        if (context.Config.ClusterId is null)
+        {
+            await StoreClusterIdAsync(context, metadata.ClusterId!);
+            return (null, []);
+        }
+
+        return await CompareAsync(context, groups, metadata, address!);
     }
 
-    private void Compare(
+    // The change of the mirror's settings starts the next round.
+    private static async Procedure StoreClusterIdAsync(SyncContext context, string clusterId)
+    {
+        var key = MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId);
+        var error = await context.Local.SetConfigsAsync(ConfigResource.ClusterDefault, [new(key, clusterId)]);
+        context.Result.AddError("cannot store the source's cluster ID", error);
+        context.Result.IsIncomplete = error.IsNone;
+    }
+
+    private async Procedure<(HostAndPort?, List<MirrorTopic>)> CompareAsync(
         SyncContext context,
         GroupSynchronizer groups,
         MetadataResponse metadata,
-        HostAndPort address,
-        Action<HostAndPort?, List<MirrorTopic>> done
+        HostAndPort address
     )
     {
         var isExpectedCluster = metadata.ClusterId == context.Config.ClusterId;
@@ -106,49 +96,54 @@ internal sealed class TopicSynchronizer
             .ToHashSet();
         var existing = isExpectedCluster ? confirmed.Select(topic => sources[topic.Name]).Concat(promoted) : [];
         var added = isExpectedCluster ? FindNew(context, matching) : [];
-        var admitted = new List<(SourceTopic Source, Settings Settings)>();
-        CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () =>
-            ReadSettings(context, address, existing, Update, () =>
-                ReadSettings(context, address, added, Admit, () => Create(() => done(isExpectedCluster ? address : null, confirmed)))
-            )
-        );
+        await CheckMissingAsync(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)));
+        await Procedure.ForEach(existing.Chunk(TopicsPerRequest), chunk => UpdateAsync(context, address, chunk, byName));
+        await CreateAsync(context, groups, metadata, address, added);
+        return (isExpectedCluster ? address : null, confirmed);
+    }
 
-        void Admit(SourceTopic source, Settings settings, Action applied)
+    private static async Procedure UpdateAsync(
+        SyncContext context,
+        HostAndPort address,
+        SourceTopic[] sources,
+        Dictionary<string, MirrorTopic> mirroring
+    ) => await Procedure.ForEach(await ReadSettingsAsync(context, address, sources), async each =>
         {
-            // After a failback, a topic that is deleted here would otherwise return from its own mirror.
-            if (MirrorsThisCluster(context, settings))
+            if (mirroring.TryGetValue(each.Source.Name!, out var topic))
             {
-                context.Result.AddNote(source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
+                NoteIfOnlySourceIsTiered(context, topic.Name, each.Settings);
+                await TopicUpdates.UpdateAsync(context, topic, each.Source, each.Settings);
             }
             else
             {
-                admitted.Add((source, settings));
+                NoteIfWritable(context, each.Source, each.Settings);
             }
+        });
 
-            applied();
+    private static async Procedure CreateAsync(
+        SyncContext context,
+        GroupSynchronizer groups,
+        MetadataResponse metadata,
+        HostAndPort address,
+        List<SourceTopic> added
+    )
+    {
+        var admitted = new List<(SourceTopic Source, Settings Settings)>();
+        await Procedure.ForEach(added.Chunk(TopicsPerRequest), async chunk =>
+            admitted.AddRange(await ReadSettingsAsync(context, address, chunk))
+        );
+
+        // After a failback, a topic that is deleted here would otherwise return from its own mirror.
+        foreach (var each in admitted.FindAll(each => MirrorsThisCluster(context, each.Settings)))
+        {
+            context.Result.AddNote(each.Source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
+            admitted.Remove(each);
         }
 
         // The groups of a topic that is left out must not replace the configuration of local groups.
-        void Create(Action created) =>
-            groups.Prepare(context, metadata, address, [.. admitted.Select(each => each.Source.Name!)], isPrepared =>
-                SyncContext.ForEach(
-                    isPrepared && context.IsActive() ? admitted : [],
-                    (each, next) => TopicUpdates.Create(context, each.Source, each.Settings, next),
-                    created
-                )
-            );
-
-        void Update(SourceTopic source, Settings settings, Action applied)
+        if (await groups.PrepareAsync(context, metadata, address, [.. admitted.Select(each => each.Source.Name!)]) && context.IsActive())
         {
-            if (byName.TryGetValue(source.Name!, out var topic))
-            {
-                NoteIfOnlySourceIsTiered(context, topic.Name, settings);
-                TopicUpdates.Update(context, topic, source, settings, applied);
-                return;
-            }
-
-            NoteIfWritable(context, source, settings);
-            applied();
+            await Procedure.ForEach(admitted, each => TopicUpdates.CreateAsync(context, each.Source, each.Settings));
         }
     }
 
@@ -217,13 +212,12 @@ internal sealed class TopicSynchronizer
     }
 
     // A list of all topics also omits those that the principal may not describe, so the missing ones are requested by name.
-    private void CheckMissing(SyncContext context, HostAndPort address, List<MirrorTopic> missing, Action done)
+    private async Procedure CheckMissingAsync(SyncContext context, HostAndPort address, List<MirrorTopic> missing)
     {
         var before = _missing;
         _missing = [];
         if (missing.Count == 0)
         {
-            done();
             return;
         }
 
@@ -232,43 +226,34 @@ internal sealed class TopicSynchronizer
             Topics = missing.ConvertAll(topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name }),
             AllowAutoTopicCreation = false,
         };
-        context.Source.Send<MetadataResponse>(address, request, context.Local.Loop, (response, error) =>
+        if (await context.SendAsync<MetadataResponse>(address, request) is not { } response)
         {
-            context.Result.AddError(error);
-            SyncContext.ForEach(
-                response is null ? [] : missing,
-                (topic, next) =>
-                {
-                    if (FindFailure(topic, response!) is not { } reason)
-                    {
-                        next();
-                        return;
-                    }
+            return;
+        }
 
-                    var (rounds, brokers) = before.GetValueOrDefault(topic.Image.Id, (0, []));
-                    brokers.UnionWith(SourceCluster.IsAdvertised(response!, address) ? [address] : []);
-                    _missing[topic.Image.Id] = (++rounds, brokers);
-                    if (rounds < RoundsBeforeFailure)
-                    {
-                        context.Result.IsIncomplete = true;
-                        next();
-                    }
-                    else if (brokers.Count > 1 || response!.Brokers.Count == 1 || response.ClusterId != topic.Settings.SourceClusterId)
-                    {
-                        context.Result.IsIncomplete = true;
-                        context.Fail(topic, reason, next);
-                    }
-                    else
-                    {
-                        context.Result.AddNote(
-                            topic.Name,
-                            $"{address} reports that {reason}, but no other broker of the source confirms that"
-                        );
-                        next();
-                    }
-                },
-                done
-            );
+        await Procedure.ForEach(missing, async topic =>
+        {
+            if (FindFailure(topic, response) is not { } reason)
+            {
+                return;
+            }
+
+            var (rounds, brokers) = before.GetValueOrDefault(topic.Image.Id, (0, []));
+            brokers.UnionWith(SourceCluster.IsAdvertised(response, address) ? [address] : []);
+            _missing[topic.Image.Id] = (++rounds, brokers);
+            if (rounds < RoundsBeforeFailure)
+            {
+                context.Result.IsIncomplete = true;
+            }
+            else if (brokers.Count > 1 || response.Brokers.Count == 1 || response.ClusterId != topic.Settings.SourceClusterId)
+            {
+                context.Result.IsIncomplete = true;
+                await context.FailAsync(topic, reason);
+            }
+            else
+            {
+                context.Result.AddNote(topic.Name, $"{address} reports that {reason}, but no other broker of the source confirms that");
+            }
         });
     }
 
@@ -285,20 +270,11 @@ internal sealed class TopicSynchronizer
                 _ => null,
             };
 
-    private static void ReadSettings(
+    // Omits the topics whose settings cannot be read.
+    private static async Procedure<List<(SourceTopic Source, Settings Settings)>> ReadSettingsAsync(
         SyncContext context,
         HostAndPort address,
-        IEnumerable<SourceTopic> sources,
-        Action<SourceTopic, Settings, Action> apply,
-        Action done
-    ) => SyncContext.ForEach(sources.Chunk(TopicsPerRequest), (chunk, next) => RequestSettings(context, address, chunk, apply, next), done);
-
-    private static void RequestSettings(
-        SyncContext context,
-        HostAndPort address,
-        SourceTopic[] sources,
-        Action<SourceTopic, Settings, Action> apply,
-        Action done
+        SourceTopic[] sources
     )
     {
         var request = new DescribeConfigsRequest
@@ -319,43 +295,34 @@ internal sealed class TopicSynchronizer
                 }),
             ],
         };
-        context.Source.Send<DescribeConfigsResponse>(address, request, context.Local.Loop, (response, error) =>
+        if (await context.SendAsync<DescribeConfigsResponse>(address, request) is not { } response || !context.IsActive())
         {
-            context.Result.AddError(error);
-            SyncContext.ForEach(
-                response is null || !context.IsActive() ? [] : sources,
-                (source, next) =>
-                {
-                    var result = response!.Results.Find(result => result.ResourceName == source.Name);
-                    if (result?.ErrorCode == ErrorCode.None)
-                    {
-                        apply(
-                            source,
-                            result.Configs.DistinctBy(config => config.Name).ToDictionary(config => config.Name, config => config.Value),
-                            next
-                        );
-                        return;
-                    }
+            return [];
+        }
 
-                    if (result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
-                    {
-                        context.Result.AddNote(
-                            source.Name!,
-                            "the mirror's principal needs the DescribeConfigs permission on the source topic"
-                        );
-                    }
-                    else
-                    {
-                        context.Result.AddError(
-                            $"cannot read the settings of the source topic '{source.Name}': "
-                                + (result?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition).ProtocolName()
-                        );
-                    }
+        var found = new List<(SourceTopic, Settings)>();
+        foreach (var source in sources)
+        {
+            var result = response.Results.Find(result => result.ResourceName == source.Name);
+            if (result?.ErrorCode == ErrorCode.None)
+            {
+                found.Add(
+                    (source, result.Configs.DistinctBy(config => config.Name).ToDictionary(config => config.Name, config => config.Value))
+                );
+            }
+            else if (result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
+            {
+                context.Result.AddNote(source.Name!, "the mirror's principal needs the DescribeConfigs permission on the source topic");
+            }
+            else
+            {
+                context.Result.AddError(
+                    $"cannot read the settings of the source topic '{source.Name}': "
+                        + (result?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition).ProtocolName()
+                );
+            }
+        }
 
-                    next();
-                },
-                done
-            );
-        });
+        return found;
     }
 }

@@ -25,7 +25,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
     private readonly List<(MirrorTopic Topic, long[] Ends)> _stopped = [];
 
     /// <summary>Takes at most one step for each topic.</summary>
-    public void Run(Action done)
+    public async Procedure RunAsync()
     {
         var topics = MirrorTopic
             .FindAll(context.Local.Image, context.Config.Name)
@@ -36,12 +36,12 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
                     var state => state is MirrorState.Promoting or MirrorState.Truncating,
                 }
             );
-        context.Local.DescribePartitions(context.Config.Name, topics, reports =>
-            SyncContext.ForEach(topics, (topic, next) => Advance(topic, reports[topic.Image.Id], next), () => StoreEnds(done))
-        );
+        var reports = await context.Local.DescribePartitionsAsync(context.Config.Name, topics);
+        await Procedure.ForEach(topics, topic => AdvanceAsync(topic, reports[topic.Image.Id]));
+        await StoreEndsAsync();
     }
 
-    private void Advance(MirrorTopic topic, Mirrored?[] reports, Action done)
+    private async Procedure AdvanceAsync(MirrorTopic topic, Mirrored?[] reports)
     {
         var settings = topic.Settings;
         var current = reports.OfType<Mirrored>().Where(report => (MirrorState)report.State == settings.State).ToList();
@@ -51,20 +51,19 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         Check.That(!isSettled || current.Select(report => report.Partition).SequenceEqual(Enumerable.Range(0, reports.Length)));
         if (settings.State != MirrorState.Promoting && current.Find(report => report.IsFailed) is { } failed)
         {
-            context.Fail(topic, failed.Error, done);
+            await context.FailAsync(topic, failed.Error);
         }
         else if (settings.State == MirrorState.Mirroring && current.Count(report => report.CaughtUpAgeMs >= 0) == reports.Length)
         {
-            StoreCaughtUpTime(topic, context.Local.Loop.NowWallMs - current.Max(report => report.CaughtUpAgeMs), done);
+            await StoreCaughtUpTimeAsync(topic, context.Local.Loop.NowWallMs - current.Max(report => report.CaughtUpAgeMs));
         }
         else if (isSettled && settings.State == MirrorState.Truncating)
         {
-            SetState(topic, MirrorState.Mirroring, [], done);
+            await SetStateAsync(topic, MirrorState.Mirroring, []);
         }
         else if (isSettled && settings is { State: MirrorState.Promoting, Ends.Count: 0 })
         {
             _stopped.Add((topic, [.. current.Select(report => report.LogEndOffset)]));
-            done();
         }
         else if (
             isSettled
@@ -72,61 +71,37 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             && current.TrueForAll(report => report.OpenTransactions.Count == 0 && report.LogEndOffset >= settings.GetEnd(report.Partition))
         )
         {
-            SetState(topic, MirrorState.Promoted, FormatOffsets(PromotedEndsKey, current.Select(report => report.LogEndOffset))!, done);
-        }
-        else
-        {
-            done();
+            await SetStateAsync(
+                topic,
+                MirrorState.Promoted,
+                FormatOffsets(PromotedEndsKey, current.Select(report => report.LogEndOffset))!
+            );
         }
     }
 
     // The offsets of a failed topic in the source may refer to other records, so they are not synchronized again.
-    private void StoreEnds(Action done)
+    private async Procedure StoreEndsAsync()
     {
         var healthy = _stopped.Select(stopped => stopped.Topic).Where(topic => topic.Settings.Reason is null).ToList();
-        var isEnded = false;
-        var timeout = default(LoopTimer);
-        var sync = new SyncContext(context.Local, context.Source, context.Config, () => !isEnded && context.IsActive());
-        timeout = new LoopTimer(context.Local.Loop, () =>
+        var (result, error) = healthy.Count == 0 ? (new SyncResult(), null) : await SynchronizeGroupsAsync(healthy);
+        var ready = _stopped.FindAll(stopped => error is null || stopped.Topic.Settings is { Reason: not null } or { IsForced: true });
+        context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
+        KeepNotes(ready.ConvertAll(stopped => stopped.Topic), result, error);
+        await Procedure.ForEach(ready, stopped => context.SetConfigsAsync(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!));
+    }
+
+    private async Procedure<(SyncResult Result, string? Error)> SynchronizeGroupsAsync(List<MirrorTopic> topics)
+    {
+        var isAbandoned = false;
+        var sync = new SyncContext(context.Local, context.Source, context.Config, () => !isAbandoned && context.IsActive());
+        var synchronization = groups.RunAsync(sync, topics);
+        while (!isAbandoned && !await synchronization.WaitAsync(ForcedSyncTimeoutMs))
         {
             // The promotion may also be forced while it waits.
-            if (healthy.Exists(topic => context.Local.Image.Configs.FindMirrorTopic(topic.Name) is not { IsForced: false }))
-            {
-                End("the source does not respond");
-            }
-            else
-            {
-                timeout!.Set(ForcedSyncTimeoutMs);
-            }
-        });
-        timeout.Set(ForcedSyncTimeoutMs);
-        if (healthy.Count == 0)
-        {
-            End(null);
-        }
-        else
-        {
-            groups.Run(sync, healthy, () => End(sync.Result.Error));
+            isAbandoned = topics.Exists(topic => context.Local.Image.Configs.FindMirrorTopic(topic.Name) is not { IsForced: false });
         }
 
-        void End(string? error)
-        {
-            if (isEnded)
-            {
-                return;
-            }
-
-            isEnded = true;
-            timeout!.Cancel();
-            var ready = _stopped.FindAll(stopped => error is null || stopped.Topic.Settings is { Reason: not null } or { IsForced: true });
-            context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
-            KeepNotes(ready.ConvertAll(stopped => stopped.Topic), sync.Result, error);
-            SyncContext.ForEach(
-                ready,
-                (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()),
-                done
-            );
-        }
+        return (sync.Result, isAbandoned ? "the source does not respond" : sync.Result.Error);
     }
 
     private void KeepNotes(List<MirrorTopic> topics, SyncResult result, string? error)
@@ -159,7 +134,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         texts.ForEach(text => context.Local.Broker.Log.Info("mirror", $"the mirror '{context.Config.Name}': {text}"));
     }
 
-    private void StoreCaughtUpTime(MirrorTopic topic, long timeMs, Action done)
+    private async Procedure StoreCaughtUpTimeAsync(MirrorTopic topic, long timeMs)
     {
         var log = context.Local.Broker.Live.GetLogConfig(context.Local.Image, topic.Name);
         if (
@@ -170,25 +145,18 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             )
         )
         {
-            context.SetConfigs(topic, [new(CaughtUpKey, Math.Max(1, timeMs).ToString(CultureInfo.InvariantCulture))], _ => done());
-        }
-        else
-        {
-            done();
+            await context.SetConfigsAsync(topic, [new(CaughtUpKey, Math.Max(1, timeMs).ToString(CultureInfo.InvariantCulture))]);
         }
     }
 
-    private void SetState(MirrorTopic topic, MirrorState state, IEnumerable<KeyValuePair<string, string?>> values, Action done) =>
-        context.SetConfigs(topic, values.Append(new(StateKey, FormatState(state))), isSet =>
+    private async Procedure SetStateAsync(MirrorTopic topic, MirrorState state, IEnumerable<KeyValuePair<string, string?>> values)
+    {
+        if (await context.SetConfigsAsync(topic, values.Append(new(StateKey, FormatState(state)))))
         {
-            if (isSet)
-            {
-                context.Local.Broker.Log.Info(
-                    "mirror",
-                    $"the topic '{topic.Name}' of the mirror '{context.Config.Name}' is {FormatState(state)}"
-                );
-            }
-
-            done();
-        });
+            context.Local.Broker.Log.Info(
+                "mirror",
+                $"the topic '{topic.Name}' of the mirror '{context.Config.Name}' is {FormatState(state)}"
+            );
+        }
+    }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
@@ -17,24 +18,20 @@ internal static class TopicUpdates
     private const int ControllerTimeoutMs = 10_000;
 
     /// <summary>Creates the copy of a source topic that has these effective settings.</summary>
-    public static void Create(SyncContext context, SourceTopic source, Settings settings, Action done)
+    public static async Procedure CreateAsync(SyncContext context, SourceTopic source, Settings settings)
     {
         var request = new CreateTopicsRequest { Topics = [Describe(context, source, settings)], TimeoutMs = ControllerTimeoutMs };
-        context.Local.SendToController<CreateTopicsResponse>(request, (response, error) =>
+        var (response, error) = await context.Local.SendToControllerAsync<CreateTopicsResponse>(request);
+        var result = response?.Topics is [var topic] ? new ApiError(topic.ErrorCode, topic.ErrorMessage) : new ApiError(error, null);
+        context.Result.IsIncomplete |= result.IsNone;
+        if (result.Error != ErrorCode.TopicAlreadyExists)
         {
-            var result = response?.Topics is [var topic] ? new ApiError(topic.ErrorCode, topic.ErrorMessage) : new ApiError(error, null);
-            context.Result.IsIncomplete |= result.IsNone;
-            if (result.Error != ErrorCode.TopicAlreadyExists)
-            {
-                context.Result.AddTopicError(source.Name!, "create", result);
-            }
-
-            done();
-        });
+            context.Result.AddTopicError(source.Name!, "create", result);
+        }
     }
 
     /// <summary>Updates the copy of a source topic that has these effective settings.</summary>
-    public static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Settings settings, Action done)
+    public static async Procedure UpdateAsync(SyncContext context, MirrorTopic topic, SourceTopic source, Settings settings)
     {
         foreach (var destination in new[] { ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey }.Select(settings.GetValueOrDefault))
         {
@@ -50,7 +47,7 @@ internal static class TopicUpdates
         var current = context.Local.Image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name));
         if (CopiedSettings.GetChanges(context.Config, settings, current) is { Count: > 0 } changes)
         {
-            context.SetConfigs(topic, changes, _ => AddPartitions(context, topic, source.Partitions.Count, done));
+            await context.SetConfigsAsync(topic, changes);
         }
         else if (
             CopiedTiering.GetAdditions(context.Local.Broker.Live.Broker, settings, current) is { Count: > 0 } added
@@ -58,13 +55,12 @@ internal static class TopicUpdates
         )
         {
             // A rejection must not prevent a promotion. The mirror's status says that the topic is not tiered.
-            context.Local.SetConfigs(new(ConfigKind.Topic, topic.Name), added, _ =>
-                AddPartitions(context, topic, source.Partitions.Count, done)
-            );
+            await context.Local.SetConfigsAsync(new(ConfigKind.Topic, topic.Name), added);
         }
-        else
+
+        if (source.Partitions.Count > topic.Image.Partitions.Length && topic.IsCurrent(context.Local.Image))
         {
-            AddPartitions(context, topic, source.Partitions.Count, done);
+            await AddPartitionsAsync(context, topic, source.Partitions.Count);
         }
     }
 
@@ -94,14 +90,8 @@ internal static class TopicUpdates
         };
     }
 
-    private static void AddPartitions(SyncContext context, MirrorTopic topic, int count, Action done)
+    private static async Procedure AddPartitionsAsync(SyncContext context, MirrorTopic topic, int count)
     {
-        if (count <= topic.Image.Partitions.Length || !topic.IsCurrent(context.Local.Image))
-        {
-            done();
-            return;
-        }
-
         var request = new CreatePartitionsRequest
         {
             Topics =
@@ -115,16 +105,12 @@ internal static class TopicUpdates
             ],
             TimeoutMs = ControllerTimeoutMs,
         };
-        context.Local.SendToController<CreatePartitionsResponse>(request, (response, error) =>
+        var (response, error) = await context.Local.SendToControllerAsync<CreatePartitionsResponse>(request);
+        var result = response?.Results is [var only] ? new ApiError(only.ErrorCode, only.ErrorMessage) : new ApiError(error, null);
+        context.Result.IsIncomplete |= result.IsNone;
+        if (result.Error != ErrorCode.InvalidPartitions)
         {
-            var result = response?.Results is [var only] ? new ApiError(only.ErrorCode, only.ErrorMessage) : new ApiError(error, null);
-            context.Result.IsIncomplete |= result.IsNone;
-            if (result.Error != ErrorCode.InvalidPartitions)
-            {
-                context.Result.AddTopicError(topic.Name, "add partitions to", result);
-            }
-
-            done();
-        });
+            context.Result.AddTopicError(topic.Name, "add partitions to", result);
+        }
     }
 }

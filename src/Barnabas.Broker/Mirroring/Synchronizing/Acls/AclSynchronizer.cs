@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
@@ -19,11 +20,10 @@ internal static class AclSynchronizer
     private const sbyte Any = 1;
 
     /// <summary>Runs one round, if the mirror copies ACLs, has read-only topics, and <paramref name="address"/> is not null.</summary>
-    public static void Run(SyncContext context, HostAndPort? address, List<MirrorTopic> topics, IEnumerable<string> groups, Action done)
+    public static async Procedure RunAsync(SyncContext context, HostAndPort? address, List<MirrorTopic> topics, IEnumerable<string> groups)
     {
         if (!context.Config.CopiesAcls || address is null || MirrorTopic.FindAll(context.Local.Image, context.Config.Name).Count == 0)
         {
-            done();
             return;
         }
 
@@ -37,52 +37,45 @@ internal static class AclSynchronizer
             Operation = Any,
             PermissionType = Any,
         };
-        context.Source.Send<DescribeAclsResponse>(address, request, context.Local.Loop, (response, error) =>
-        {
-            if (
-                response is { ErrorCode: ErrorCode.None }
-                && context.IsActive()
-                && topics.TrueForAll(topic => topic.IsCurrent(context.Local.Image))
-            )
+        var response = await context.SendAsync<DescribeAclsResponse>(address, request);
+        context.Result.AddError(
+            response?.ErrorCode switch
             {
-                var source = response.Resources.SelectMany(
-                    resource => resource.Acls,
-                    (resource, acl) =>
-                        new AclEntry(
-                            (ResourceKind)resource.ResourceType,
-                            resource.ResourceName,
-                            (NamePattern)resource.PatternType,
-                            acl.Principal,
-                            acl.Host,
-                            (AclOperationCode)acl.Operation,
-                            acl.PermissionType == AclEntry.Deny
-                        )
-                );
-                Copy(context, [.. source], topics, groups, done);
-                return;
+                null or ErrorCode.None => null,
+                ErrorCode.ClusterAuthorizationFailed =>
+                    "to copy ACLs, the mirror's principal needs the Describe permission on the source cluster",
+                ErrorCode.SecurityDisabled => "cannot copy ACLs, because the source has no authorizer",
+                { } other => $"cannot read the source's ACLs: {other.ProtocolName()}",
             }
-
-            context.Result.AddError(
-                error
-                    ?? response!.ErrorCode switch
-                    {
-                        ErrorCode.None => null,
-                        ErrorCode.ClusterAuthorizationFailed =>
-                            "to copy ACLs, the mirror's principal needs the Describe permission on the source cluster",
-                        ErrorCode.SecurityDisabled => "cannot copy ACLs, because the source has no authorizer",
-                        var other => $"cannot read the source's ACLs: {other.ProtocolName()}",
-                    }
+        );
+        if (
+            response is { ErrorCode: ErrorCode.None }
+            && context.IsActive()
+            && topics.TrueForAll(topic => topic.IsCurrent(context.Local.Image))
+        )
+        {
+            var source = response.Resources.SelectMany(
+                resource => resource.Acls,
+                (resource, acl) =>
+                    new AclEntry(
+                        (ResourceKind)resource.ResourceType,
+                        resource.ResourceName,
+                        (NamePattern)resource.PatternType,
+                        acl.Principal,
+                        acl.Host,
+                        (AclOperationCode)acl.Operation,
+                        acl.PermissionType == AclEntry.Deny
+                    )
             );
-            done();
-        });
+            await CopyAsync(context, [.. source], topics, groups);
+        }
     }
 
-    private static void Copy(
+    private static async Procedure CopyAsync(
         SyncContext context,
         List<AclEntry> source,
         List<MirrorTopic> topics,
-        IEnumerable<string> sourceGroups,
-        Action done
+        IEnumerable<string> sourceGroups
     )
     {
         var image = context.Local.Image;
@@ -130,34 +123,25 @@ internal static class AclSynchronizer
         // A grant that both clusters have counts as a copy, because an earlier version or the mirror in the other direction may have
         // created it. The ledger is written first, so that it has every copy after a crash.
         var changes = ledger.GetChanges(copies.Concat(missing).Concat(wanted.Where(acl => !acl.IsDenial && local.Contains(acl))));
-        if (changes.Count == 0)
+        var error = changes.Count == 0 ? default : await context.Local.SetConfigsAsync(ConfigResource.ClusterDefault, changes);
+        if (error.Error.IsRetriable())
         {
-            Apply(context, missing, revoked, done);
+            context.Result.AddError("cannot record the copied ACLs", error);
             return;
         }
 
-        context.Local.SetConfigs(ConfigResource.ClusterDefault, changes, error =>
+        // An older controller rejects the ledger. A grant that is not recorded would outlast its revocation.
+        const string Rejection = "the controller, which may run an earlier version, rejects the record of the copied ACLs";
+        if (!error.IsNone && missing.RemoveAll(acl => !acl.IsDenial) > 0)
         {
-            if (error.Error.IsRetriable())
-            {
-                context.Result.AddError("cannot record the copied ACLs", error);
-                done();
-                return;
-            }
+            context.Result.AddError($"new grants are not copied, because {Rejection}", error);
+        }
+        else if (!error.IsNone)
+        {
+            context.Result.AddNote("", $"revoked ACLs may stay, because {Rejection}: {error.Message ?? error.Error.ProtocolName()}");
+        }
 
-            // An older controller rejects the ledger. A grant that is not recorded would outlast its revocation.
-            const string Rejection = "the controller, which may run an earlier version, rejects the record of the copied ACLs";
-            if (!error.IsNone && missing.RemoveAll(acl => !acl.IsDenial) > 0)
-            {
-                context.Result.AddError($"new grants are not copied, because {Rejection}", error);
-            }
-            else if (!error.IsNone)
-            {
-                context.Result.AddNote("", $"revoked ACLs may stay, because {Rejection}: {error.Message ?? error.Error.ProtocolName()}");
-            }
-
-            Apply(context, missing, revoked, done);
-        });
+        await ApplyAsync(context, missing, revoked);
     }
 
     // After a promotion, access to groups is only restricted, and only for the principals that have not moved to this cluster.
@@ -272,7 +256,7 @@ internal static class AclSynchronizer
     }
 
     // Takes one step. The steps that restrict access come first, so that a grant never applies without its denials.
-    private static void Apply(SyncContext context, List<AclEntry> missing, List<AclEntry> revoked, Action done)
+    private static async Procedure ApplyAsync(SyncContext context, List<AclEntry> missing, List<AclEntry> revoked)
     {
         (bool Creates, List<AclEntry> Acls)[] steps =
         [
@@ -283,7 +267,6 @@ internal static class AclSynchronizer
         ];
         if (Array.Find(steps, step => step.Acls.Count > 0) is not (var creates, { } all))
         {
-            done();
             return;
         }
 
@@ -293,25 +276,19 @@ internal static class AclSynchronizer
         context.Result.IsIncomplete |= acls.Count < missing.Count + revoked.Count;
         if (creates)
         {
-            context.Local.SendToController<CreateAclsResponse>(
-                new CreateAclsRequest { Creations = acls.ConvertAll(ToCreation) },
-                (response, error) => End("create", error, response?.Results.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)))
-            );
+            var request = new CreateAclsRequest { Creations = acls.ConvertAll(ToCreation) };
+            var (response, error) = await context.Local.SendToControllerAsync<CreateAclsResponse>(request);
+            Report("create", error, response?.Results.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)));
         }
         else
         {
-            context.Local.SendToController<DeleteAclsResponse>(
-                new DeleteAclsRequest { Filters = acls.ConvertAll(ToFilter) },
-                (response, error) =>
-                    End("delete", error, response?.FilterResults.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)))
-            );
+            var request = new DeleteAclsRequest { Filters = acls.ConvertAll(ToFilter) };
+            var (response, error) = await context.Local.SendToControllerAsync<DeleteAclsResponse>(request);
+            Report("delete", error, response?.FilterResults.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)));
         }
 
-        void End(string verb, ErrorCode error, IEnumerable<ApiError>? results)
-        {
+        void Report(string verb, ErrorCode error, IEnumerable<ApiError>? results) =>
             context.Result.AddError($"cannot {verb} an ACL", results?.FirstOrDefault(each => !each.IsNone) ?? new ApiError(error, null));
-            done();
-        }
     }
 
     private static DeleteAclsRequest.DeleteAclsFilter ToFilter(AclEntry acl) =>

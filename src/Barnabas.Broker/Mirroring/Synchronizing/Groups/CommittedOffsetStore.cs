@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Offsets;
@@ -24,33 +25,27 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
     public bool Contains(ListGroupsResponse.ListedGroup group) => group.ProtocolType != ShareOffsetStore.ProtocolType;
 
     /// <inheritdoc/>
-    public void ReadSource(
+    public async Procedure<IEnumerable<GroupPositions>> ReadSourceAsync(
         SyncContext context,
         HostAndPort coordinator,
-        IEnumerable<string> groups,
-        Action<IEnumerable<GroupPositions>> done
+        IEnumerable<string> groups
     )
     {
         var request = new OffsetFetchRequest { Groups = [.. groups.Select(name => new RequestGroup { GroupId = name, Topics = null })] };
-        context.Source.Send<OffsetFetchResponse>(
+        var response = await context.SendAsync<OffsetFetchResponse>(
             coordinator,
             request,
-            local.Loop,
-            (response, error) =>
-            {
-                context.Result.AddError(error);
-                done(response?.Groups.Select(Convert) ?? []);
-            },
             FirstBatchedFetchVersion,
             LastFetchVersionWithNames
         );
+        return response?.Groups.Select(Convert) ?? [];
     }
 
     /// <inheritdoc/>
-    public void Read(string group, Action<GroupPositions> done)
+    public async Procedure<GroupPositions> ReadAsync(string group)
     {
         var request = new OffsetFetchRequest { Groups = [new RequestGroup { GroupId = group, Topics = null }] };
-        local.SendToCoordinator<OffsetFetchResponse>(
+        var response = await local.SendToCoordinatorAsync<OffsetFetchResponse>(
             group,
             request,
             reply =>
@@ -58,13 +53,13 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
                     group,
                     new FetchOffsetsOperation(request.Groups[0], requireStable: false, found => reply(new() { Groups = [found] }))
                 ),
-            response => done(response?.Groups is [var found] ? Convert(found) : new(group, ErrorCode.CoordinatorNotAvailable)),
             LastFetchVersionWithNames
         );
+        return response?.Groups is [var only] ? Convert(only) : new(group, ErrorCode.CoordinatorNotAvailable);
     }
 
     /// <inheritdoc/>
-    public void Write(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions, Action<ErrorCode> done)
+    public async Procedure<ErrorCode> WriteAsync(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions)
     {
         var request = new OffsetCommitRequest { GroupId = group };
         request.Topics.AddRange(
@@ -86,21 +81,16 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
                 })
         );
         var caller = new GroupCaller("barnabas-mirror", "", OffsetCommitRequest.HighestVersion);
-        local.SendToCoordinator<OffsetCommitResponse>(
-            group,
-            request,
-            reply => local.Groups.Submit(group, new CommitOffsetsOperation(request, caller, reply)),
-            response =>
-                done(
-                    response is null
-                        ? ErrorCode.CoordinatorNotAvailable
-                        : SyncResult.FindError(response.Topics.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode))
-                )
+        var response = await local.SendToCoordinatorAsync<OffsetCommitResponse>(group, request, reply =>
+            local.Groups.Submit(group, new CommitOffsetsOperation(request, caller, reply))
         );
+        return response is null
+            ? ErrorCode.CoordinatorNotAvailable
+            : SyncResult.FindError(response.Topics.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode));
     }
 
     /// <inheritdoc/>
-    public void Delete(string group, IReadOnlyList<TopicPartition> partitions, Action<ErrorCode> done)
+    public async Procedure<ErrorCode> DeleteAsync(string group, IReadOnlyList<TopicPartition> partitions)
     {
         var request = new OffsetDeleteRequest { GroupId = group };
         request.Topics.AddRange(
@@ -112,19 +102,14 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
                     Partitions = [.. topic.Select(each => new DeletedPartition { PartitionIndex = each.Partition })],
                 })
         );
-        local.SendToCoordinator<OffsetDeleteResponse>(
-            group,
-            request,
-            reply => local.Groups.Submit(group, new DeleteOffsetsOperation(request, reply)),
-            response =>
-                done(
-                    response is null
-                        ? ErrorCode.CoordinatorNotAvailable
-                        : SyncResult.FindError(
-                            response.Topics.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode).Prepend(response.ErrorCode)
-                        )
-                )
+        var response = await local.SendToCoordinatorAsync<OffsetDeleteResponse>(group, request, reply =>
+            local.Groups.Submit(group, new DeleteOffsetsOperation(request, reply))
         );
+        return response is null
+            ? ErrorCode.CoordinatorNotAvailable
+            : SyncResult.FindError(
+                response.Topics.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode).Prepend(response.ErrorCode)
+            );
     }
 
     private static GroupPositions Convert(OffsetFetchResponse.OffsetFetchResponseGroup group)

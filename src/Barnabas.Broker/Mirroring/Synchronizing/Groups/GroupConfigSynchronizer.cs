@@ -1,6 +1,6 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
@@ -28,28 +28,26 @@ internal sealed class GroupConfigSynchronizer
     /// <param name="address">A source broker that responds.</param>
     /// <param name="listed">The source's groups that match the mirror's patterns.</param>
     /// <param name="isReader">For each group that is known to have offsets, whether it reads a mirror topic in the source.</param>
-    /// <param name="done">Runs at the end.</param>
-    public void Run(
+    public async Procedure RunAsync(
         SyncContext context,
         HostAndPort address,
         List<ListGroupsResponse.ListedGroup> listed,
-        Dictionary<string, bool> isReader,
-        Action done
-    ) => ListConfigured(context, address, configured =>
-        {
-            // A classic group has no settings, and a group can have settings before its first member joins.
-            // A group that has no offsets yet, or whose offsets are unavailable, may read a mirror topic.
-            var names = listed
-                .Where(group => group.GroupType is not ("" or "classic" or "Classic"))
-                .Select(group => group.GroupId)
-                .Where(group => isReader.GetValueOrDefault(group, true))
-                .Union(
-                    configured.Except(listed.Select(group => group.GroupId)).Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke)
-                );
-            SyncContext.ForEach(names.Chunk(GroupsPerRequest), (chunk, next) => Read(context, address, chunk, isReader, next), done);
-        });
+        Dictionary<string, bool> isReader
+    )
+    {
+        var configured = await ListConfiguredAsync(context, address);
 
-    private static void Read(SyncContext context, HostAndPort address, string[] names, Dictionary<string, bool> isReader, Action done)
+        // A classic group has no settings, and a group can have settings before its first member joins.
+        // A group that has no offsets yet, or whose offsets are unavailable, may read a mirror topic.
+        var names = listed
+            .Where(group => group.GroupType is not ("" or "classic" or "Classic"))
+            .Select(group => group.GroupId)
+            .Where(group => isReader.GetValueOrDefault(group, true))
+            .Union(configured.Except(listed.Select(group => group.GroupId)).Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
+        await Procedure.ForEach(names.Chunk(GroupsPerRequest), chunk => ReadAsync(context, address, chunk, isReader));
+    }
+
+    private static async Procedure ReadAsync(SyncContext context, HostAndPort address, string[] names, Dictionary<string, bool> isReader)
     {
         var request = new DescribeConfigsRequest
         {
@@ -63,31 +61,26 @@ internal sealed class GroupConfigSynchronizer
                 }),
             ],
         };
-        context.Source.Send<DescribeConfigsResponse>(address, request, context.Local.Loop, (response, error) =>
+        var response = await context.SendAsync<DescribeConfigsResponse>(address, request);
+        var results = context.IsActive() ? response?.Results ?? [] : [];
+        foreach (var failed in results.Where(result => result.ErrorCode != ErrorCode.None))
         {
-            context.Result.AddError(error);
-            var results = context.IsActive() ? response?.Results ?? [] : [];
-            foreach (var failed in results.Where(result => result.ErrorCode != ErrorCode.None))
-            {
-                Report(
-                    context,
-                    failed.ResourceName,
-                    failed.ErrorCode,
-                    failed.ErrorCode == ErrorCode.GroupAuthorizationFailed
-                        ? "the mirror's principal needs the DescribeConfigs permission on the source's group"
-                        : failed.ErrorMessage
-                );
-            }
-
-            SyncContext.ForEach(
-                results.Where(result => result.ErrorCode == ErrorCode.None),
-                (result, next) => Copy(context, result, isReader.GetValueOrDefault(result.ResourceName), next),
-                done
+            Report(
+                context,
+                failed.ResourceName,
+                failed.ErrorCode,
+                failed.ErrorCode == ErrorCode.GroupAuthorizationFailed
+                    ? "the mirror's principal needs the DescribeConfigs permission on the source's group"
+                    : failed.ErrorMessage
             );
-        });
+        }
+
+        await Procedure.ForEach(results.Where(result => result.ErrorCode == ErrorCode.None), result =>
+            CopyAsync(context, result, isReader.GetValueOrDefault(result.ResourceName))
+        );
     }
 
-    private static void Copy(SyncContext context, DescribeConfigsResponse.DescribeConfigsResult source, bool isReader, Action done)
+    private static async Procedure CopyAsync(SyncContext context, DescribeConfigsResponse.DescribeConfigsResult source, bool isReader)
     {
         var resource = new ConfigResource(ConfigKind.Group, source.ResourceName);
         var current = context.Local.Image.Configs.GetValues(resource);
@@ -98,33 +91,17 @@ internal sealed class GroupConfigSynchronizer
             .Select(config => KeyValuePair.Create(config.Name, config.ConfigSource == (sbyte)ConfigSource.Group ? config.Value : null))
             .Where(change => change.Value != current.Find(change.Key) && (isReader || current.Find(change.Key) is null))
             .ToList();
-        Set(changes, error =>
+        if (changes.Count == 0 || (await context.Local.SetConfigsAsync(resource, changes)).IsNone)
         {
-            if (error.IsNone)
-            {
-                done();
-                return;
-            }
-
-            // A value outside this cluster's bounds must not hold back the others.
-            SyncContext.ForEach(changes, (change, next) => Set([change], failure =>
-                    {
-                        Report(context, source.ResourceName, failure.Error, failure.Message);
-                        next();
-                    }), done);
-        });
-
-        void Set(List<KeyValuePair<string, string?>> values, Action<ApiError> next)
-        {
-            if (values.Count == 0)
-            {
-                next(default);
-            }
-            else
-            {
-                context.Local.SetConfigs(resource, values, next);
-            }
+            return;
         }
+
+        // A value outside this cluster's bounds must not hold back the others.
+        await Procedure.ForEach(changes, async change =>
+        {
+            var error = await context.Local.SetConfigsAsync(resource, [change]);
+            Report(context, source.ResourceName, error.Error, error.Message);
+        });
     }
 
     private static void Report(SyncContext context, string group, ErrorCode error, string? reason)
@@ -140,29 +117,18 @@ internal sealed class GroupConfigSynchronizer
         }
     }
 
-    private void ListConfigured(SyncContext context, HostAndPort address, Action<IEnumerable<string>> done)
+    private async Procedure<IEnumerable<string>> ListConfiguredAsync(SyncContext context, HostAndPort address)
     {
         var loop = context.Local.Loop;
         if (loop.NowUs < _listAtUs)
         {
-            done([]);
-            return;
+            return [];
         }
 
         // Kafka before 4.1 does not have this request.
         var request = new ListConfigResourcesRequest { ResourceTypes = [(sbyte)ConfigKind.Group] };
-        context.Source.Send<ListConfigResourcesResponse>(
-            address,
-            request,
-            loop,
-            (response, error) =>
-            {
-                context.Result.AddError(error);
-                _listAtUs = response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed ? loop.DueIn(DeniedRetryMs) : _listAtUs;
-                done(response?.ConfigResources.Select(resource => resource.ResourceName) ?? []);
-            },
-            FirstListVersionWithTypes,
-            isOptional: true
-        );
+        var response = await context.SendAsync<ListConfigResourcesResponse>(address, request, FirstListVersionWithTypes, isOptional: true);
+        _listAtUs = response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed ? loop.DueIn(DeniedRetryMs) : _listAtUs;
+        return response?.ConfigResources.Select(resource => resource.ResourceName) ?? [];
     }
 }

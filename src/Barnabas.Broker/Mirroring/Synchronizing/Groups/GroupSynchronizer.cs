@@ -31,46 +31,41 @@ internal sealed class GroupSynchronizer(TargetCluster local)
     /// <param name="metadata">The source's metadata.</param>
     /// <param name="address">A source broker that responds.</param>
     /// <param name="topics">The names of the topics.</param>
-    /// <param name="done">Receives false if the creation must wait for a retry. An unavailable coordinator does not cause that.</param>
-    public void Prepare(SyncContext context, MetadataResponse metadata, HostAndPort address, HashSet<string> topics, Action<bool> done)
+    /// <returns>False if the creation must wait for a retry. An unavailable coordinator does not cause that.</returns>
+    public async Procedure<bool> PrepareAsync(SyncContext context, MetadataResponse metadata, HostAndPort address, HashSet<string> topics)
     {
         if (!context.Config.SynchronizesGroups || topics.Count == 0)
         {
-            done(true);
-            return;
+            return true;
         }
 
-        InheritLocalGroups(() => Read(context, metadata, address, topics, (listed, read) =>
-            {
-                var errorCount = context.Result.ErrorCount;
-                _configs.Run(context, address, listed, Classify(read, topics), () => done(context.Result.ErrorCount == errorCount));
-            }));
+        await InheritLocalGroupsAsync();
+        var (listed, read) = await ReadAsync(context, metadata, address, topics);
+        var errorCount = context.Result.ErrorCount;
+        await _configs.RunAsync(context, address, listed, Classify(read, topics));
+        return context.Result.ErrorCount == errorCount;
     }
 
     /// <summary>Copies the offsets of some topics, and the configuration of their groups. Errors are recorded in the context.</summary>
-    public void Run(SyncContext context, List<MirrorTopic> topics, Action done)
+    public async Procedure RunAsync(SyncContext context, List<MirrorTopic> topics)
     {
         if (!context.Config.SynchronizesGroups)
         {
-            done();
             return;
         }
 
-        InheritLocalGroups(
-            topics.Count == 0
-                ? done
-                : () => context.Source.GetMetadata(topics.Select(topic => topic.Name), _rotation, local.Loop, (metadata, address, error) =>
-                    {
-                        context.Result.AddError(error);
-                        if (metadata is null)
-                        {
-                            done();
-                            return;
-                        }
+        await InheritLocalGroupsAsync();
+        if (topics.Count == 0)
+        {
+            return;
+        }
 
-                        Copy(context, metadata, address!, topics, done);
-                    })
-        );
+        var (metadata, address, error) = await context.Source.GetMetadataAsync(topics.Select(topic => topic.Name), _rotation, local.Loop);
+        context.Result.AddError(error);
+        if (metadata is not null)
+        {
+            await CopyAsync(context, metadata, address!, topics);
+        }
     }
 
     private static Dictionary<string, bool> Classify(ReadGroups read, ICollection<string> topics) =>
@@ -79,25 +74,17 @@ internal sealed class GroupSynchronizer(TargetCluster local)
             .GroupBy(group => group.Group)
             .ToDictionary(group => group.Key, group => group.Any(positions => positions.Reads(topics)));
 
-    private void InheritLocalGroups(Action done)
+    private async Procedure InheritLocalGroupsAsync()
     {
-        if (_hasLocalGroups)
+        if (!_hasLocalGroups)
         {
-            done();
-            return;
+            var (groups, isComplete) = await local.ListGroupsAsync();
+            _hasLocalGroups |= isComplete;
+            Array.ForEach(_offsets, offsets => offsets.Inherit(groups, isComplete));
         }
-
-        local.ListGroups(
-            (groups, isComplete) =>
-            {
-                _hasLocalGroups |= isComplete;
-                Array.ForEach(_offsets, offsets => offsets.Inherit(groups, isComplete));
-                done();
-            }
-        );
     }
 
-    private void Copy(SyncContext context, MetadataResponse metadata, HostAndPort address, List<MirrorTopic> topics, Action done)
+    private async Procedure CopyAsync(SyncContext context, MetadataResponse metadata, HostAndPort address, List<MirrorTopic> topics)
     {
         // Offsets are stored by topic name, so those of a recreated topic must not be copied.
         var ids = metadata.Topics.Select(topic => topic.TopicId).ToHashSet();
@@ -107,32 +94,26 @@ internal sealed class GroupSynchronizer(TargetCluster local)
             context.Result.AddError($"the source does not have the topic '{missing.Name}'");
         }
 
+        var (listed, read) = await ReadAsync(context, metadata, address, confirmed.Keys);
+
         // A local coordinator that does not respond must not delay the configurations, which need only the controller.
-        Read(context, metadata, address, confirmed.Keys, (listed, read) =>
-            AsyncSteps.RunConcurrently(
-                [
-                    next => _configs.Run(context, address, listed, Classify(read, confirmed.Keys), next),
-                    next => SyncContext.ForEach(read, (kind, copied) => kind.Offsets.Copy(context, kind.Groups, confirmed, copied), next),
-                ],
-                done
-            )
+        await Procedure.WhenAll(
+            _configs.RunAsync(context, address, listed, Classify(read, confirmed.Keys)),
+            Procedure.ForEach(read, kind => kind.Offsets.CopyAsync(context, kind.Groups, confirmed))
         );
     }
 
-    private void Read(
+    private async Procedure<(List<ListGroupsResponse.ListedGroup> Listed, ReadGroups Read)> ReadAsync(
         SyncContext context,
         MetadataResponse metadata,
         HostAndPort address,
-        ICollection<string> topics,
-        Action<List<ListGroupsResponse.ListedGroup>, ReadGroups> done
-    ) => SourceGroups.List(context, metadata, listed =>
-        {
-            _listed = listed.ConvertAll(group => group.GroupId);
-            var read = new ReadGroups();
-            SyncContext.ForEach(_offsets, (offsets, next) => offsets.Read(context, address, listed, topics, groups =>
-                    {
-                        read.Add((offsets, groups));
-                        next();
-                    }), () => done(listed, read));
-        });
+        ICollection<string> topics
+    )
+    {
+        var listed = await SourceGroups.ListAsync(context, metadata);
+        _listed = listed.ConvertAll(group => group.GroupId);
+        var read = new ReadGroups();
+        await Procedure.ForEach(_offsets, async offsets => read.Add((offsets, await offsets.ReadAsync(context, address, listed, topics))));
+        return (listed, read);
+    }
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Log;
 using Barnabas.Messages;
@@ -21,21 +22,21 @@ internal sealed record GroupPositions(string Group, ErrorCode Error, IReadOnlyDi
     public bool Reads(ICollection<string> topics) => Positions.Keys.Any(partition => topics.Contains(partition.Topic));
 }
 
-/// <summary>The requests for the positions of one kind of groups. All callbacks run on the mirrors' loop.</summary>
+/// <summary>The requests for the positions of one kind of groups. Use it on the mirrors' loop.</summary>
 internal interface IOffsetStore
 {
     /// <summary>Returns whether a group is of this kind.</summary>
     bool Contains(ListGroupsResponse.ListedGroup group);
 
     /// <summary>Reads groups from their coordinator in the source. A failed request is recorded in the context.</summary>
-    void ReadSource(SyncContext context, HostAndPort coordinator, IEnumerable<string> groups, Action<IEnumerable<GroupPositions>> done);
+    Procedure<IEnumerable<GroupPositions>> ReadSourceAsync(SyncContext context, HostAndPort coordinator, IEnumerable<string> groups);
 
     /// <summary>Reads a local group.</summary>
-    void Read(string group, Action<GroupPositions> done);
+    Procedure<GroupPositions> ReadAsync(string group);
 
     /// <summary>Sets positions of a local group without members.</summary>
-    void Write(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions, Action<ErrorCode> done);
+    Procedure<ErrorCode> WriteAsync(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions);
 
     /// <summary>Deletes positions of a local group without members.</summary>
-    void Delete(string group, IReadOnlyList<TopicPartition> partitions, Action<ErrorCode> done);
+    Procedure<ErrorCode> DeleteAsync(string group, IReadOnlyList<TopicPartition> partitions);
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups;
 using Barnabas.Log;
@@ -48,57 +49,49 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     /// <param name="address">A source broker that responds.</param>
     /// <param name="listed">The source's groups of all kinds that match the mirror's patterns.</param>
     /// <param name="topics">The topics whose groups are tracked from now on.</param>
-    /// <param name="done">Receives the groups that could be read.</param>
-    public void Read(
+    /// <returns>The groups that could be read.</returns>
+    public async Procedure<List<GroupPositions>> ReadAsync(
         SyncContext context,
         HostAndPort address,
         ListedGroups listed,
-        ICollection<string> topics,
-        Action<List<GroupPositions>> done
+        ICollection<string> topics
     )
     {
         var names = listed
             .Where(store.Contains)
             .Select(group => group.GroupId)
             .Union(_known.Keys.Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
-        SourceGroups.Read(context, store, address, names, groups =>
+        var groups = await SourceGroups.ReadAsync(context, store, address, names);
+        foreach (var denied in groups.Where(group => group.Error == ErrorCode.GroupAuthorizationFailed))
         {
-            foreach (var denied in groups.Where(group => group.Error == ErrorCode.GroupAuthorizationFailed))
+            if (_known.GetValueOrDefault(denied.Group) is { Copied.Count: 0 })
             {
-                if (_known.GetValueOrDefault(denied.Group) is { Copied.Count: 0 })
-                {
-                    _known.Remove(denied.Group);
-                    continue;
-                }
-
-                context.Result.AddNote("", $"the mirror's principal needs the Describe permission on the source's group '{denied.Group}'");
+                _known.Remove(denied.Group);
+                continue;
             }
 
-            groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed);
-            foreach (var group in groups.Where(group => IsTracked(group, topics)))
-            {
-                Track(group.Group).SourcePartitions = [.. group.Positions.Where(each => each.Value.Offset >= 0).Select(each => each.Key)];
-            }
-
-            done(groups);
-        });
-    }
-
-    /// <summary>Copies the positions in some topics that <see cref="Read"/> has found. Errors are recorded in the context.</summary>
-    public void Copy(SyncContext context, List<GroupPositions> groups, Topics topics, Action done)
-    {
-        var tracked = groups.FindAll(group => IsTracked(group, topics.Keys));
-        if (tracked.Count == 0)
-        {
-            done();
-            return;
+            context.Result.AddNote("", $"the mirror's principal needs the Describe permission on the source's group '{denied.Group}'");
         }
 
-        context.Local.PrepareGroups(() =>
-            context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
-                SyncContext.ForEach(tracked, (source, next) => CopyGroup(context, topics, reports, source, next), done)
-            )
-        );
+        groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed);
+        foreach (var group in groups.Where(group => IsTracked(group, topics)))
+        {
+            Track(group.Group).SourcePartitions = [.. group.Positions.Where(each => each.Value.Offset >= 0).Select(each => each.Key)];
+        }
+
+        return groups;
+    }
+
+    /// <summary>Copies the positions in some topics that <see cref="ReadAsync"/> has found. Errors are recorded in the context.</summary>
+    public async Procedure CopyAsync(SyncContext context, List<GroupPositions> groups, Topics topics)
+    {
+        var tracked = groups.FindAll(group => IsTracked(group, topics.Keys));
+        if (tracked.Count > 0)
+        {
+            await context.Local.PrepareGroupsAsync();
+            var reports = await context.Local.DescribePartitionsAsync(context.Config.Name, [.. topics.Values]);
+            await Procedure.ForEach(tracked, source => CopyGroupAsync(context, topics, reports, source));
+        }
     }
 
     // No later round repairs what the round of a promotion omits.
@@ -183,34 +176,30 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         return _known[group];
     }
 
-    private void CopyGroup(SyncContext context, Topics topics, Reports reports, GroupPositions source, Action done) =>
-        store.Read(source.Group, local =>
+    private async Procedure CopyGroupAsync(SyncContext context, Topics topics, Reports reports, GroupPositions source)
+    {
+        var local = await store.ReadAsync(source.Group);
+        if (local.Error != ErrorCode.None || !context.IsActive())
         {
-            if (local.Error != ErrorCode.None || !context.IsActive())
-            {
-                Report(context, source.Group, local.Error, topics, source.Positions.Keys);
-                done();
-                return;
-            }
+            Report(context, source.Group, local.Error, topics, source.Positions.Keys);
+            return;
+        }
 
-            var group = Track(source.Group);
-            var changed = FindChanged(context, topics, reports, source, local);
-            var deleted = FindDeleted(context, topics, source, local);
-            Write(context, source.Group, group, topics, changed, () =>
-            {
-                if (deleted.Count == 0)
-                {
-                    done();
-                    return;
-                }
+        var group = Track(source.Group);
+        var changed = FindChanged(context, topics, reports, source, local);
+        var deleted = FindDeleted(context, topics, source, local);
+        if (changed.Count > 0)
+        {
+            var error = await store.WriteAsync(source.Group, changed);
+            Report(context, source.Group, error, topics, changed.Keys);
+            OnWritten(group, topics, changed, error);
+        }
 
-                store.Delete(source.Group, deleted, error =>
-                {
-                    Report(context, source.Group, error, topics, deleted);
-                    done();
-                });
-            });
-        });
+        if (deleted.Count > 0)
+        {
+            Report(context, source.Group, await store.DeleteAsync(source.Group, deleted), topics, deleted);
+        }
+    }
 
     private Dictionary<TopicPartition, GroupPosition> FindChanged(
         SyncContext context,
@@ -295,41 +284,22 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         return deleted;
     }
 
-    private void Write(
-        SyncContext context,
-        string name,
-        KnownGroup group,
-        Topics topics,
-        Dictionary<TopicPartition, GroupPosition> changed,
-        Action done
-    )
+    private static void OnWritten(KnownGroup group, Topics topics, Dictionary<TopicPartition, GroupPosition> changed, ErrorCode error)
     {
-        if (changed.Count == 0)
+        foreach (var (partition, position) in changed)
         {
-            done();
-            return;
-        }
-
-        store.Write(name, changed, error =>
-        {
-            Report(context, name, error, topics, changed.Keys);
-            foreach (var (partition, position) in changed)
+            var key = new TopicIdPartition(topics[partition.Topic].Image.Id, partition.Partition);
+            if (error == ErrorCode.None)
             {
-                var key = new TopicIdPartition(topics[partition.Topic].Image.Id, partition.Partition);
-                if (error == ErrorCode.None)
-                {
-                    group.Copied[key] = position.Offset;
-                }
-                else if (error.IsRetriable())
-                {
-                    // The coordinator may have stored the position.
-                    group.Copied.Remove(key);
-                    group.MayHaveOtherCopies = true;
-                }
+                group.Copied[key] = position.Offset;
             }
-
-            done();
-        });
+            else if (error.IsRetriable())
+            {
+                // The coordinator may have stored the position.
+                group.Copied.Remove(key);
+                group.MayHaveOtherCopies = true;
+            }
+        }
     }
 
     private sealed class KnownGroup

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.ShareState;
@@ -27,47 +28,32 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
     public bool Contains(ListGroupsResponse.ListedGroup group) => group.ProtocolType == ProtocolType;
 
     /// <inheritdoc/>
-    public void ReadSource(
+    public async Procedure<IEnumerable<GroupPositions>> ReadSourceAsync(
         SyncContext context,
         HostAndPort coordinator,
-        IEnumerable<string> groups,
-        Action<IEnumerable<GroupPositions>> done
-    ) =>
-        context.Source.Send<DescribeShareGroupOffsetsResponse>(
-            coordinator,
-            CreateRequest(groups),
-            local.Loop,
-            (response, error) =>
-            {
-                // A local share group is also looked up in a source that has no share groups.
-                context.Result.AddError(error);
-                done(response?.Groups.Where(group => group.ErrorCode != ErrorCode.UnsupportedVersion).Select(Convert) ?? []);
-            },
-            isOptional: true
-        );
+        IEnumerable<string> groups
+    )
+    {
+        // A local share group is also looked up in a source that has no share groups.
+        var response = await context.SendAsync<DescribeShareGroupOffsetsResponse>(coordinator, CreateRequest(groups), isOptional: true);
+        return response?.Groups.Where(group => group.ErrorCode != ErrorCode.UnsupportedVersion).Select(Convert) ?? [];
+    }
 
     /// <inheritdoc/>
-    public void Read(string group, Action<GroupPositions> done) =>
-        local.SendToCoordinator<DescribeShareGroupOffsetsResponse>(
-            group,
-            CreateRequest([group]),
-            reply =>
-                local.Groups.Submit(
-                    group,
-                    new ListSharePartitionsOperation(group, listed =>
-                        local.Post(() => ReadStartOffsets(group, listed, found => reply(new() { Groups = [found] })))
-                    )
-                ),
-            response => done(response?.Groups is [var found] ? Convert(found) : new(group, ErrorCode.CoordinatorNotAvailable))
+    public async Procedure<GroupPositions> ReadAsync(string group)
+    {
+        var response = await local.SendToCoordinatorAsync<DescribeShareGroupOffsetsResponse>(group, CreateRequest([group]), reply =>
+            _ = ReadStartOffsetsAsync(group, reply)
         );
+        return response?.Groups is [var found] ? Convert(found) : new(group, ErrorCode.CoordinatorNotAvailable);
+    }
 
     /// <inheritdoc/>
-    public void Write(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions, Action<ErrorCode> done)
+    public async Procedure<ErrorCode> WriteAsync(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions)
     {
         if (!local.Groups.IsShareProtocolEnabled)
         {
-            done(ErrorCode.UnsupportedVersion);
-            return;
+            return ErrorCode.UnsupportedVersion;
         }
 
         var request = new AlterShareGroupOffsetsRequest { GroupId = group };
@@ -87,26 +73,19 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
                     ],
                 })
         );
-        local.SendToCoordinator<AlterShareGroupOffsetsResponse>(
-            group,
-            request,
-            reply => local.Groups.Submit(group, new AlterShareOffsetsOperation(request, reply)),
-            response =>
-                done(
-                    response is null
-                        ? ErrorCode.CoordinatorNotAvailable
-                        : SyncResult.FindError(
-                            response
-                                .Responses.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode)
-                                .Prepend(response.ErrorCode)
-                        )
-                )
+        var response = await local.SendToCoordinatorAsync<AlterShareGroupOffsetsResponse>(group, request, reply =>
+            local.Groups.Submit(group, new AlterShareOffsetsOperation(request, reply))
         );
+        return response is null
+            ? ErrorCode.CoordinatorNotAvailable
+            : SyncResult.FindError(
+                response.Responses.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode).Prepend(response.ErrorCode)
+            );
     }
 
     /// <inheritdoc/>
-    public void Delete(string group, IReadOnlyList<TopicPartition> partitions, Action<ErrorCode> done) =>
-        Write(group, partitions.ToDictionary(partition => partition, _ => new GroupPosition(NoStartOffset)), done);
+    public Procedure<ErrorCode> DeleteAsync(string group, IReadOnlyList<TopicPartition> partitions) =>
+        WriteAsync(group, partitions.ToDictionary(partition => partition, _ => new GroupPosition(NoStartOffset)));
 
     private static DescribeShareGroupOffsetsRequest CreateRequest(IEnumerable<string> groups) =>
         new() { Groups = [.. groups.Select(name => new RequestGroup { GroupId = name, Topics = null })] };
@@ -124,40 +103,35 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
         return new GroupPositions(group.GroupId, error, positions);
     }
 
-    private void ReadStartOffsets(string group, InitializedPartitions listed, Action<ResponseGroup> done)
+    private async Procedure ReadStartOffsetsAsync(string group, Action<DescribeShareGroupOffsetsResponse> reply)
     {
-        var found = new ResponseGroup { GroupId = group, ErrorCode = listed.Error };
-        SyncContext.ForEach(
-            listed.Partitions,
-            (partition, next) =>
-                local.Groups.ShareState(
-                    ShareStateRequest.ReadSummary(new SharePartitionKey(group, partition.TopicId, partition.Partition)),
-                    state =>
-                        local.Post(() =>
-                        {
-                            if (local.Image.Topics.Find(partition.TopicId) is { } topic)
-                            {
-                                found.Topics.Add(
-                                    new()
-                                    {
-                                        TopicName = topic.Name,
-                                        Partitions =
-                                        [
-                                            new()
-                                            {
-                                                PartitionIndex = partition.Partition,
-                                                StartOffset = state.StartOffset,
-                                                ErrorCode = state.Error,
-                                            },
-                                        ],
-                                    }
-                                );
-                            }
-
-                            next();
-                        })
-                ),
-            () => done(found)
+        var listed = await Procedure.FromCallback<InitializedPartitions>(local.Loop, done =>
+            local.Groups.Submit(group, new ListSharePartitionsOperation(group, done))
         );
+        var found = new ResponseGroup { GroupId = group, ErrorCode = listed.Error };
+        await Procedure.ForEach(listed.Partitions, async partition =>
+        {
+            var request = ShareStateRequest.ReadSummary(new SharePartitionKey(group, partition.TopicId, partition.Partition));
+            var state = await Procedure.FromCallback<ShareStateResult>(local.Loop, done => local.Groups.ShareState(request, done));
+            if (local.Image.Topics.Find(partition.TopicId) is { } topic)
+            {
+                found.Topics.Add(
+                    new()
+                    {
+                        TopicName = topic.Name,
+                        Partitions =
+                        [
+                            new()
+                            {
+                                PartitionIndex = partition.Partition,
+                                StartOffset = state.StartOffset,
+                                ErrorCode = state.Error,
+                            },
+                        ],
+                    }
+                );
+            }
+        });
+        reply(new() { Groups = [found] });
     }
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Messages;
@@ -15,21 +16,21 @@ internal static class SourceGroups
     private const short FirstBatchedFindVersion = 4;
 
     /// <summary>Lists the groups that match the mirror's patterns. No broker lists a group while its coordinator moves.</summary>
-    public static void List(SyncContext context, MetadataResponse metadata, Action<List<ListGroupsResponse.ListedGroup>> done)
+    public static async Procedure<List<ListGroupsResponse.ListedGroup>> ListAsync(SyncContext context, MetadataResponse metadata)
     {
         var groups = new List<ListGroupsResponse.ListedGroup>();
         var request = new ListGroupsRequest();
         var isSelected = context.Config.CreateMatcher(MirrorKeys.Groups);
-        SyncContext.ForEach(
-            metadata.Brokers.Select(broker => SourceCluster.ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>(),
-            (broker, next) => context.Source.Send<ListGroupsResponse>(broker, request, context.Local.Loop, (response, error) =>
-                {
-                    context.Result.AddError(error ?? Describe(response!.ErrorCode, $"list the groups of {broker}"));
-                    groups.AddRange(response?.Groups.Where(group => isSelected(group.GroupId)) ?? []);
-                    next();
-                }),
-            () => done(groups)
-        );
+        var brokers = metadata.Brokers.Select(broker => SourceCluster.ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>();
+        await Procedure.ForEach(brokers, async broker =>
+        {
+            if (await context.SendAsync<ListGroupsResponse>(broker, request) is { } response)
+            {
+                context.Result.AddError(Describe(response.ErrorCode, $"list the groups of {broker}"));
+                groups.AddRange(response.Groups.Where(group => isSelected(group.GroupId)));
+            }
+        });
+        return groups;
     }
 
     /// <summary>Reads the positions of groups. A group that does not exist has none.</summary>
@@ -37,42 +38,29 @@ internal static class SourceGroups
     /// <param name="store">The kind of the groups.</param>
     /// <param name="address">A broker that responds.</param>
     /// <param name="names">The groups.</param>
-    /// <param name="done">Receives the groups that could be read, and those that the principal may not describe.</param>
-    public static void Read(
+    /// <returns>The groups that could be read, and those that the principal may not describe.</returns>
+    public static async Procedure<List<GroupPositions>> ReadAsync(
         SyncContext context,
         IOffsetStore store,
         HostAndPort address,
-        IEnumerable<string> names,
-        Action<List<GroupPositions>> done
+        IEnumerable<string> names
     )
     {
         var groups = new List<GroupPositions>();
-        SyncContext.ForEach(names.Chunk(GroupsPerRequest), FindCoordinators, () => done(groups));
-
-        void FindCoordinators(string[] chunk, Action next) =>
-            context.Source.Send<FindCoordinatorResponse>(
-                address,
-                new FindCoordinatorRequest { CoordinatorKeys = [.. chunk] },
-                context.Local.Loop,
-                (response, error) =>
-                {
-                    context.Result.AddError(error);
-                    var isFound = (response?.Coordinators ?? []).ToLookup(each => each.ErrorCode == ErrorCode.None);
-                    Add(isFound[false].Select(each => new GroupPositions(each.Key, each.ErrorCode)));
-                    SyncContext.ForEach(
-                        isFound[true]
-                            .GroupBy(each => SourceCluster.ToAddress(each.Host, each.Port), each => each.Key)
-                            .Where(coordinator => coordinator.Key is not null),
-                        (coordinator, read) => store.ReadSource(context, coordinator.Key!, coordinator, found =>
-                            {
-                                Add(found);
-                                read();
-                            }),
-                        next
-                    );
-                },
-                FirstBatchedFindVersion
+        await Procedure.ForEach(names.Chunk(GroupsPerRequest), async chunk =>
+        {
+            var request = new FindCoordinatorRequest { CoordinatorKeys = [.. chunk] };
+            var response = await context.SendAsync<FindCoordinatorResponse>(address, request, FirstBatchedFindVersion);
+            var isFound = (response?.Coordinators ?? []).ToLookup(each => each.ErrorCode == ErrorCode.None);
+            Add(isFound[false].Select(each => new GroupPositions(each.Key, each.ErrorCode)));
+            var coordinators = isFound[true]
+                .GroupBy(each => SourceCluster.ToAddress(each.Host, each.Port), each => each.Key)
+                .Where(coordinator => coordinator.Key is not null);
+            await Procedure.ForEach(coordinators, async coordinator =>
+                Add(await store.ReadSourceAsync(context, coordinator.Key!, coordinator))
             );
+        });
+        return groups;
 
         void Add(IEnumerable<GroupPositions> found)
         {
