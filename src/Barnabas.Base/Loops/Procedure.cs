@@ -12,7 +12,6 @@ namespace Barnabas.Base.Loops;
 [AsyncMethodBuilder(typeof(ProcedureBuilder))]
 public class Procedure : INotifyCompletion
 {
-    private Loop? _loop;
     private Action? _resume,
         _waiter;
     private ExceptionDispatchInfo? _error;
@@ -22,13 +21,12 @@ public class Procedure : INotifyCompletion
     /// <summary>Whether the procedure has returned or thrown.</summary>
     public bool IsCompleted { get; private set; }
 
+    /// <summary>The loop on which the procedure resumes, or null before its first wait.</summary>
+    internal Loop? Loop { get; set; }
+
     /// <summary>Starts an operation that calls its callback once, on any thread. The procedure completes in a later task of the loop.</summary>
-    public static Procedure<T> FromCallback<T>(Loop loop, Action<Action<T>> start)
-    {
-        var procedure = new Procedure<T> { _loop = loop };
-        start(result => loop.Post(new ActionTask(() => procedure.Complete(result))));
-        return procedure;
-    }
+    public static Procedure<T> FromCallback<T>(Loop loop, Action<Action<T>> start) =>
+        new ProcedureSteps(loop, action => loop.Post(new ActionTask(action))).FromCallback(start);
 
     /// <summary>Runs a procedure on another loop, which receives its exception, and returns its value to <paramref name="loop"/>.</summary>
     public static Procedure<T> RunOn<T>(Loop other, Loop loop, Func<Procedure<T>> start) => FromCallback<T>(loop, done =>
@@ -76,7 +74,7 @@ public class Procedure : INotifyCompletion
             return waiting;
         }
 
-        var timer = new LoopTimer(_loop!, () =>
+        var timer = new LoopTimer(Loop!, () =>
         {
             _waiter = null;
             waiting.Complete(false);
@@ -103,7 +101,7 @@ public class Procedure : INotifyCompletion
     /// <summary>Supports <c>await</c>: sets the waiter of a procedure that has not completed.</summary>
     public void OnCompleted(Action continuation)
     {
-        Check.That(_loop is { IsOwned: true } && _waiter is null && !IsCompleted);
+        Check.That(Loop is { IsOwned: true } && _waiter is null && !IsCompleted);
         _waiter = continuation;
     }
 
@@ -121,8 +119,8 @@ public class Procedure : INotifyCompletion
 
     private void WaitFor(Procedure awaited, Action waiter)
     {
-        _loop ??= awaited._loop;
-        Check.That(_loop == awaited._loop);
+        Loop ??= awaited.Loop;
+        Check.That(Loop == awaited.Loop);
         awaited.OnCompleted(waiter);
     }
 }

@@ -1,20 +1,13 @@
 namespace Barnabas.Base.Loops;
 
-/// <summary>Runs the rounds of a recurring activity, one at a time. Owned by its loop.</summary>
-public sealed class RepeatedProcedure
+/// <summary>Runs the rounds of a recurring activity, one at a time. All requests during a round cause one more. Owned by its loop.</summary>
+/// <param name="loop">The loop.</param>
+/// <param name="round">Runs a round, and returns the milliseconds until the next one, or null to wait for a request.</param>
+public sealed class RepeatedProcedure(Loop loop, Func<Procedure<long?>> round)
 {
-    private readonly LoopTimer _timer;
-    private readonly Func<Procedure<long?>> _round;
-    private bool _isRequested;
-
-    /// <summary>Creates an activity that waits for its first <see cref="Request"/>.</summary>
-    /// <param name="loop">The loop.</param>
-    /// <param name="round">Runs a round, and returns the milliseconds until the next one, or null to wait for a request.</param>
-    public RepeatedProcedure(Loop loop, Func<Procedure<long?>> round)
-    {
-        _round = round;
-        _timer = new LoopTimer(loop, () => _ = RunAsync());
-    }
+    private LoopTimer? _timer;
+    private bool _isRequested,
+        _isExpedited;
 
     /// <summary>Whether a round has begun and not ended.</summary>
     public bool IsRunning { get; private set; }
@@ -22,31 +15,55 @@ public sealed class RepeatedProcedure
     /// <summary>Whether <see cref="Stop"/> was called.</summary>
     public bool IsStopped { get; private set; }
 
-    /// <summary>Starts a round without its delay. All requests during a round cause one more round.</summary>
+    /// <summary>Begins a round during this call, or else after the current round and its delay.</summary>
     public void Request()
     {
+        loop.CheckOwned();
         _isRequested = IsRunning;
-        if (!IsRunning && !IsStopped)
+        if (!IsRunning && !IsStopped && _timer is not { IsSet: true })
         {
-            _timer.Set(0);
+            _ = RunAsync();
         }
     }
 
-    /// <summary>Starts no more rounds. A running one continues.</summary>
+    /// <summary>Schedules a round without a delay.</summary>
+    public void Expedite()
+    {
+        _isExpedited = IsRunning;
+        if (!IsRunning)
+        {
+            Schedule(0);
+        }
+    }
+
+    /// <summary>Begins no more rounds.</summary>
     public void Stop()
     {
         IsStopped = true;
-        _timer.Cancel();
+        _timer?.Cancel();
     }
 
     private async Procedure RunAsync()
     {
-        (IsRunning, _isRequested) = (true, false);
-        var delayMs = await _round();
-        IsRunning = false;
-        if (!IsStopped && (_isRequested ? 0 : delayMs) is { } dueMs)
+        long? delayMs;
+        do
         {
-            _timer.Set(dueMs);
+            (IsRunning, _isRequested, _isExpedited) = (true, false, false);
+            delayMs = await round();
+        } while (delayMs is null && _isRequested && !IsStopped);
+
+        IsRunning = false;
+        if ((_isExpedited ? 0 : delayMs) is { } dueMs)
+        {
+            Schedule(dueMs);
+        }
+    }
+
+    private void Schedule(long delayMs)
+    {
+        if (!IsStopped)
+        {
+            (_timer ??= new LoopTimer(loop, Request)).Set(delayMs);
         }
     }
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
@@ -12,10 +13,10 @@ using Barnabas.Protocol;
 namespace Barnabas.Broker.Reading;
 
 /// <summary>
-/// Reads the committed records of a partition within one leader epoch, whichever broker leads it. It may block, and returns its results
-/// through <paramref name="post"/>. Immutable.
+/// Reads the committed records of a partition within one leader epoch, whichever broker leads it. It may block. Immutable; use it on
+/// the loop of <paramref name="steps"/>.
 /// </summary>
-internal sealed class LeaderReader(BrokerContext broker, BrokerConnections brokers, TopicImage topic, int partition, Action<Action> post)
+internal sealed class LeaderReader(BrokerContext broker, BrokerConnections brokers, TopicImage topic, int partition, ProcedureSteps steps)
 {
     private const int FetchBytes = 1 << 20;
 
@@ -25,49 +26,42 @@ internal sealed class LeaderReader(BrokerContext broker, BrokerConnections broke
     private PartitionImage Source => topic.Partitions[partition];
 
     /// <summary>Finds the earliest or latest offset. Unlike a fetch, this fails while a new leader's high watermark is too low.</summary>
-    public void FindOffset(long specialOffset, Action<ErrorCode, long> done)
+    public async Procedure<(ErrorCode Error, long Offset)> FindOffsetAsync(long specialOffset)
     {
         if (Source.Leader < 0)
         {
-            done(ErrorCode.LeaderNotAvailable, -1);
+            return (ErrorCode.LeaderNotAvailable, -1);
         }
-        else if (Source.Leader != broker.Config.NodeId)
+
+        if (Source.Leader != broker.Config.NodeId)
         {
             var request = OffsetQueries.Create([(topic.Name, partition, Source.LeaderEpoch)], specialOffset);
-            brokers.Send<ListOffsetsResponse>(Source.Leader, request, TimeoutMs, response =>
-            {
-                var result = response?.Topics is [{ Partitions: [var only] }] ? only : null;
-                post(() => done(result?.ErrorCode ?? ErrorCode.NetworkException, result?.Offset ?? -1));
-            });
+            return await SendAsync<ListOffsetsResponse>(request) is { Topics: [{ Partitions: [var only] }] }
+                ? (only.ErrorCode, only.Offset)
+                : (ErrorCode.NetworkException, -1);
         }
-        else if (FindLocalLeader()?.View is { } view && view.HasHighWatermarkInEpoch(Source.LeaderEpoch))
-        {
-            done(ErrorCode.None, specialOffset == SpecialOffsets.Earliest ? view.LogStartOffset : view.HighWatermark);
-        }
-        else
-        {
-            done(ErrorCode.OffsetNotAvailable, -1);
-        }
+
+        return FindLocalLeader()?.View is { } view && view.HasHighWatermarkInEpoch(Source.LeaderEpoch)
+            ? (ErrorCode.None, specialOffset == SpecialOffsets.Earliest ? view.LogStartOffset : view.HighWatermark)
+            : (ErrorCode.OffsetNotAvailable, -1);
     }
 
-    /// <summary>Reads the batches from an offset, without waiting for new ones. The bytes are valid only during the callback.</summary>
-    public void Fetch(long offset, Action<ErrorCode, ReadOnlySpan<byte>> done)
+    /// <summary>Reads the batches from an offset, without waiting for new ones. The bytes are valid only during <paramref name="parse"/>.</summary>
+    public async Procedure<(ErrorCode Error, T Parsed)> FetchAsync<T>(long offset, Func<ReadOnlySpan<byte>, T> parse)
     {
         if (FindLocalLeader() is { } replica)
         {
             // New arrays of this size would cause full garbage collections.
-            var bytes = new ByteWriter();
-            var read = PartitionReader.Copy(replica, new ReadRange(offset, FetchBytes, ReadLimit.HighWatermark), slice =>
-            {
-                slice.ReadExactly(bytes.GetSpan(slice.Length)[..slice.Length]);
-                bytes.Advance(slice.Length);
-            });
-            post(() =>
-            {
-                done(read.Error, bytes.Written);
-                bytes.Dispose();
-            });
-            return;
+            using var bytes = new ByteWriter();
+            var error = PartitionReader
+                .Copy(replica, new ReadRange(offset, FetchBytes, ReadLimit.HighWatermark), slice =>
+                {
+                    slice.ReadExactly(bytes.GetSpan(slice.Length)[..slice.Length]);
+                    bytes.Advance(slice.Length);
+                })
+                .Error;
+            await steps.YieldAsync();
+            return (error, parse(bytes.Written));
         }
 
         var position = new FetchRequest.FetchPartition
@@ -83,12 +77,13 @@ internal sealed class LeaderReader(BrokerContext broker, BrokerConnections broke
             SessionEpoch = -1,
             Topics = [new() { TopicId = topic.Id, Partitions = [position] }],
         };
-        brokers.Send<FetchResponse>(Source.Leader, request, TimeoutMs, response =>
-        {
-            var result = response?.Responses is [{ Partitions: [var only] }] ? only : null;
-            post(() => done(result?.ErrorCode ?? ErrorCode.NetworkException, result?.Records ?? []));
-        });
+        var result = await SendAsync<FetchResponse>(request) is { Responses: [{ Partitions: [var only] }] } ? only : null;
+        return (result?.ErrorCode ?? ErrorCode.NetworkException, parse(result?.Records ?? []));
     }
+
+    private Procedure<TResponse?> SendAsync<TResponse>(IMessage request)
+        where TResponse : class, IMessage<TResponse> =>
+        steps.FromCallback<TResponse?>(done => brokers.Send(Source.Leader, request, TimeoutMs, done));
 
     private Replica? FindLocalLeader() =>
         broker.Replicas.Table.Find(topic.Id, partition) is { } replica && replica.CheckLeader(Source.LeaderEpoch) == ErrorCode.None

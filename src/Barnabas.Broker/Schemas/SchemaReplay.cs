@@ -32,14 +32,15 @@ internal sealed class SchemaReplay(
     private const string Subject = $"replaying {StateTopics.Schemas}";
 
     private readonly Loop _parser = new("schema-parser", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
+    private readonly ProcedureSteps _steps = new(loop, post);
     private readonly SchemaFindings _findings = new(dependencies.Failures);
     private SchemaTransactions _transactions = new();
     private LoopTimer? _recheck;
     private volatile bool _isParsing;
     private long _tooLargeUntilUs = long.MinValue;
     private volatile SchemaSnapshot _current = SchemaSnapshot.Empty;
-    private Action<string?>? _waiting,
-        _served;
+    private Action<string?>? _waiting;
+    private RepeatedProcedure? _passes;
 
     /// <summary>The result of the last complete pass.</summary>
     public SchemaSnapshot Current => _current;
@@ -49,9 +50,9 @@ internal sealed class SchemaReplay(
     /// <summary>Has the caller join the next pass, because one that has begun may end too early.</summary>
     public void CatchUp(Action<string?> done)
     {
-        if (_waiting is null && _served is null)
+        if (_waiting is null)
         {
-            post(BeginPass);
+            (_passes ??= new(loop, RunPassAsync)).Request();
         }
 
         _waiting += done;
@@ -59,47 +60,55 @@ internal sealed class SchemaReplay(
 
     public void Stop() => _recheck?.Cancel();
 
-    private void BeginPass()
+    private async Procedure<long?> RunPassAsync()
     {
-        (_served, _waiting) = (_waiting, null);
+        // The callers of this turn share the pass.
+        await _steps.YieldAsync();
+        (var served, _waiting) = (_waiting!, null);
+        var problem = await ReplayAsync();
+        _findings.Update(_current.State);
+        if (_findings.HasAny)
+        {
+            // A repair must end the finding also on a broker that gets no more requests.
+            (_recheck ??= new(loop, () => CatchUp(_ => { }))).Set(problem is null ? RecheckMs : FailedRecheckMs);
+        }
+
+        served(problem is null ? null : $"cannot read {StateTopics.Schemas}: {problem}");
+        return null;
+    }
+
+    // This and the following procedures return why the replay is incomplete, or null.
+    private async Procedure<string?> ReplayAsync()
+    {
         _transactions = new();
         var image = broker.Metadata.Image;
         if (image.Topics.Find(StateTopics.Schemas) is not { } topic)
         {
-            ConfirmAbsence();
+            return await ConfirmAbsenceAsync();
         }
-        else if (topic.Partitions is not [var partition])
+
+        var obstacle =
+            topic.Partitions is not [var partition] ? $"it has {topic.Partitions.Length} partitions instead of one"
+            : broker.Clock.MonotonicUs < _tooLargeUntilUs ? TooLarge
+            : partition.Leader == broker.Config.NodeId && !dependencies.HasValidSession()
+                ? "this broker has lost contact with the controller"
+            : null;
+        if (obstacle is not null)
         {
-            EndPass($"it has {topic.Partitions.Length} partitions instead of one");
+            return obstacle;
         }
-        else if (broker.Clock.MonotonicUs < _tooLargeUntilUs)
-        {
-            EndPass(TooLarge);
-        }
-        else if (partition.Leader == broker.Config.NodeId && !dependencies.HasValidSession())
-        {
-            EndPass("this broker has lost contact with the controller");
-        }
-        else
-        {
-            var source = SchemaSource.Find(image);
-            var reader = new LeaderReader(broker, dependencies.Readers, topic, 0, post) { TimeoutMs = TimeoutMs };
-            FindOffset(reader, SpecialOffsets.Latest, endOffset =>
-            {
-                if (_current.Source == source && _current.EndOffset <= endOffset)
-                {
-                    Fetch(reader, source, new(_current.State, Report), _current.EndOffset, endOffset);
-                }
-                else
-                {
-                    Restart(reader, source, endOffset);
-                }
-            });
-        }
+
+        var source = SchemaSource.Find(image);
+        var reader = new LeaderReader(broker, dependencies.Readers, topic, 0, _steps) { TimeoutMs = TimeoutMs };
+        var (error, endOffset) = await reader.FindOffsetAsync(SpecialOffsets.Latest);
+        return error != ErrorCode.None ? error.ProtocolName()
+            : _current.Source == source && _current.EndOffset <= endOffset
+                ? await FetchAsync(reader, source, new(_current.State, Report), _current.EndOffset, endOffset)
+            : await RestartAsync(reader, source, endOffset);
     }
 
     // This broker's metadata may not show yet that another one has created the topic and registered a schema.
-    private void ConfirmAbsence()
+    private async Procedure<string?> ConfirmAbsenceAsync()
     {
         var request = new CreateTopicsRequest
         {
@@ -114,74 +123,70 @@ internal sealed class SchemaReplay(
                 },
             ],
         };
-        dependencies.Controller.Send<CreateTopicsResponse>(request, CreateTopicsRequest.HighestVersion, TimeoutMs, (error, response) =>
-            post(() =>
-            {
-                error = response?.Topics is [var only] ? only.ErrorCode : error;
-                _current = error == ErrorCode.None ? SchemaSnapshot.Empty : _current;
-                EndPass(error == ErrorCode.None ? null : $"the controller does not confirm that it is missing ({error.ProtocolName()})");
-            })
+        var error = await _steps.FromCallback<ErrorCode>(done =>
+            dependencies.Controller.Send<CreateTopicsResponse>(
+                request,
+                CreateTopicsRequest.HighestVersion,
+                TimeoutMs,
+                (failure, response) => done(response?.Topics is [var only] ? only.ErrorCode : failure)
+            )
         );
+        _current = error == ErrorCode.None ? SchemaSnapshot.Empty : _current;
+        return error == ErrorCode.None ? null : $"the controller does not confirm that it is missing ({error.ProtocolName()})";
     }
 
-    private void FindOffset(LeaderReader reader, long specialOffset, Action<long> next) =>
-        reader.FindOffset(specialOffset, (error, offset) =>
-        {
-            if (error == ErrorCode.None)
-            {
-                next(offset);
-            }
-            else
-            {
-                EndPass(error.ProtocolName());
-            }
-        });
-
-    private void Restart(LeaderReader reader, SchemaSource? source, long endOffset) => FindOffset(reader, SpecialOffsets.Earliest, start =>
-        {
-            dependencies.Failures.Resolve(FailureKind.Schemas, Subject);
-            _transactions.BeginReplay();
-            Fetch(reader, source, new(null, Report), start, endOffset);
-        });
-
-    private void Fetch(LeaderReader reader, SchemaSource? source, SchemaStateBuilder state, long offset, long endOffset)
+    private async Procedure<string?> RestartAsync(LeaderReader reader, SchemaSource? source, long endOffset)
     {
-        if (offset >= endOffset && _transactions.NeedsReplay)
+        var (error, start) = await reader.FindOffsetAsync(SpecialOffsets.Earliest);
+        if (error != ErrorCode.None)
         {
-            Restart(reader, source, endOffset);
-            return;
+            return error.ProtocolName();
         }
 
-        if (offset >= endOffset)
-        {
-            _current = new(source, state.Build(), offset);
-            EndPass(null);
-            return;
-        }
+        dependencies.Failures.Resolve(FailureKind.Schemas, Subject);
+        _transactions.BeginReplay();
+        return await FetchAsync(reader, source, new(null, Report), start, endOffset);
+    }
 
-        reader.Fetch(offset, (error, bytes) =>
+    private async Procedure<string?> FetchAsync(
+        LeaderReader reader,
+        SchemaSource? source,
+        SchemaStateBuilder state,
+        long offset,
+        long endOffset
+    )
+    {
+        while (offset < endOffset)
         {
-            var (nextOffset, needsRestart, problem) = Replay(state, offset, bytes);
+            var (error, (nextOffset, needsRestart, problem)) = await reader.FetchAsync(offset, bytes => Replay(state, offset, bytes));
             if (state.IsIncremental && (needsRestart || error == ErrorCode.OffsetOutOfRange))
             {
                 // Compaction may have removed a tombstone that this broker has not seen, and a marker can commit earlier records.
-                Restart(reader, source, endOffset);
+                return await RestartAsync(reader, source, endOffset);
             }
-            else if (state.SizeBytes > maxStateBytes)
+
+            if (state.SizeBytes > maxStateBytes)
             {
                 _tooLargeUntilUs = broker.Clock.MonotonicUs + TooLargeBackoffUs;
                 Report(TooLarge);
-                EndPass(TooLarge);
+                return TooLarge;
             }
-            else if (nextOffset > offset)
+
+            if (nextOffset <= offset)
             {
-                Fetch(reader, source, state, nextOffset, endOffset);
+                return problem ?? $"{(error == ErrorCode.None ? "no readable batch" : error.ProtocolName())} at offset {offset}";
             }
-            else
-            {
-                EndPass(problem ?? $"{(error == ErrorCode.None ? "no readable batch" : error.ProtocolName())} at offset {offset}");
-            }
-        });
+
+            offset = nextOffset;
+        }
+
+        if (_transactions.NeedsReplay)
+        {
+            return await RestartAsync(reader, source, endOffset);
+        }
+
+        _current = new(source, state.Build(), offset);
+        return null;
     }
 
     private (long NextOffset, bool NeedsRestart, string? Problem) Replay(
@@ -253,21 +258,4 @@ internal sealed class SchemaReplay(
     }
 
     private void Report(string problem) => dependencies.Failures.Report(FailureKind.Schemas, Subject, new MalformedException(problem));
-
-    private void EndPass(string? problem)
-    {
-        _findings.Update(_current.State);
-        if (_findings.HasAny)
-        {
-            // A repair must end the finding also on a broker that gets no more requests.
-            (_recheck ??= new(loop, () => CatchUp(_ => { }))).Set(problem is null ? RecheckMs : FailedRecheckMs);
-        }
-
-        _served!(problem is null ? null : $"cannot read {StateTopics.Schemas}: {problem}");
-        _served = null;
-        if (_waiting is not null)
-        {
-            post(BeginPass);
-        }
-    }
 }

@@ -229,6 +229,6 @@ internal sealed class BrokerTiering : BrokerFeature
 
     private sealed class PeriodicJob(Loop loop, TieringDependencies tier, string subject, Action work) : TieringTask(loop, tier, subject)
     {
-        protected override void BeginRound() => Tier.Workers.Run(TierWork.Periodic, 0, work, Then(EndRound));
+        protected override Procedure RunRoundAsync() => RunAsync(TierWork.Periodic, work);
     }
 }

@@ -53,49 +53,42 @@ internal sealed class DeletedTopicSweep(
         _deletion.Stop();
     }
 
-    protected override void BeginRound() => Collect(metadata.Topic, 0, []);
-
-    // Lists the segments of absent topics in the partitions that this broker leads.
-    private void Collect(TopicImage? topic, int partition, List<RemoteSegment> found)
+    protected override async Procedure RunRoundAsync()
     {
-        while (topic?.Find(partition) is { } next && next.Leader != broker.Config.NodeId)
-        {
-            partition++;
-        }
-
-        if (topic?.Find(partition) is null)
-        {
-            Sweep(found);
-            return;
-        }
-
-        metadata.ReadAll(topic, partition, (state, error) =>
-        {
-            found.AddRange(
-                state
-                    .Partitions.Where(each => broker.Metadata.Image.Topics.Find(each.TopicId) is null)
-                    .SelectMany(each => state.GetSegments(each).All)
-            );
-            Then(() => Collect(topic, partition + 1, found))(error);
-        });
-    }
-
-    private void Sweep(List<RemoteSegment> found)
-    {
+        var found = await CollectAsync();
         var deleted = _deleted.ToHashSet();
         var byDecision = found.ToLookup(segment =>
             segment.State == RemoteSegmentState.DeleteStarted || deleted.Contains(segment.Partition.TopicId)
         );
         var groups = byDecision[true].GroupBy(segment => segment.Partition).SelectMany(group => group.Chunk(MaxSegmentsPerWrite)).ToList();
         WarnOfUnknown([.. byDecision[false].Select(segment => segment.Partition).DistinctBy(partition => partition.TopicId)]);
-        AsyncSteps.RunInSequence(
-            [.. groups.Select(group => new Action<Action>(next => SetState(group, RemoteSegmentState.DeleteStarted, _ => next())))],
-            () =>
-            {
-                _deletion.Start(groups, [.. byDecision[false].Select(segment => segment.Partition.TopicId)]);
-                EndRound();
-            }
-        );
+        foreach (var group in groups)
+        {
+            await SetStateAsync(group, RemoteSegmentState.DeleteStarted);
+        }
+
+        _deletion.Start(groups, [.. byDecision[false].Select(segment => segment.Partition.TopicId)]);
+    }
+
+    // Lists the segments of absent topics in the partitions that this broker leads.
+    private async Procedure<List<RemoteSegment>> CollectAsync()
+    {
+        var (topic, found) = (metadata.Topic, new List<RemoteSegment>());
+        foreach (var (index, _) in (topic?.Partitions ?? []).Index().Where(each => each.Item.Leader == broker.Config.NodeId))
+        {
+            // Only the callback may use the state.
+            await CallAsync(done => metadata.ReadAll(topic!, index, (state, error) =>
+                {
+                    found.AddRange(
+                        state
+                            .Partitions.Where(each => broker.Metadata.Image.Topics.Find(each.TopicId) is null)
+                            .SelectMany(each => state.GetSegments(each).All)
+                    );
+                    done(error);
+                }));
+        }
+
+        return found;
     }
 
     // A topic that is unknown only once may be newer than this broker's metadata.
@@ -136,39 +129,30 @@ internal sealed class DeletedTopicSweep(
         }
 
         // An object that cannot be deleted must not keep those of other partitions.
-        protected override void Fail(Exception error)
+        protected override void OnFailed(Exception error)
         {
             _skipped++;
-            base.Fail(error);
+            base.OnFailed(error);
         }
 
-        protected override void BeginRound()
+        protected override async Procedure RunRoundAsync()
         {
-            if (_groups is [])
+            while (_groups is not [])
             {
-                EndRound();
-                return;
-            }
+                List<Uuid> deleted = [.. _groups.Select(group => group[0].Partition.TopicId).Except(_keptTopics)];
+                var expired = await GetAsync(TierWork.Maintenance, () => delay.SelectExpired(deleted));
+                var due = _groups.FindAll(group =>
+                    group[0].Partition.TopicId is var id && (expired.Contains(id) || _keptTopics.Contains(id))
+                );
+                if (due is [])
+                {
+                    return;
+                }
 
-            List<Uuid> deleted = [.. _groups.Select(group => group[0].Partition.TopicId).Except(_keptTopics)];
-            Run(TierWork.Maintenance, () => delay.SelectExpired(deleted), DeleteNext);
-        }
-
-        private void DeleteNext(HashSet<Uuid> expired)
-        {
-            var due = _groups.FindAll(group => group[0].Partition.TopicId is var id && (expired.Contains(id) || _keptTopics.Contains(id)));
-            if (due is [])
-            {
-                EndRound();
-                return;
-            }
-
-            var next = due[_skipped % due.Count];
-            FinishDeletion(next, _ =>
-            {
+                var next = due[_skipped % due.Count];
+                await FinishDeletionAsync(next);
                 _groups.RemoveAll(other => other[0].Id == next[0].Id);
-                BeginRound();
-            });
+            }
         }
     }
 }

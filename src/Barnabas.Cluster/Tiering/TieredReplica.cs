@@ -366,10 +366,6 @@ public sealed class TieredReplica : RemoteLog
     private sealed class MetadataRefresh(TieredReplica owner)
         : TieringTask(owner.Loop, owner.Tier, $"loading the metadata of {owner.Partition}")
     {
-        protected override void BeginRound() => ReadMetadata(owner.Partition, segments =>
-            {
-                owner.Update(segments);
-                EndRound();
-            });
+        protected override async Procedure RunRoundAsync() => owner.Update(await ReadMetadataAsync(owner.Partition));
     }
 }

@@ -148,17 +148,21 @@ public sealed class BannedTests
     }
 
     [Fact]
-    public void Log_and_Cluster_have_no_lock_and_no_async()
+    public void Log_and_Cluster_have_no_lock_and_await_only_in_procedures()
     {
         var findings =
             from file in Sources.CSharp(SingleWriter)
             from node in file.Tree.DescendantNodes()
             where
-                node is LockStatementSyntax or AwaitExpressionSyntax
+                node is LockStatementSyntax
                 || (node is IdentifierNameSyntax { Identifier.Text: "Monitor" or "SemaphoreSlim" or "Lock" or "ReaderWriterLockSlim" })
-                || GetModifiers(node).Any(SyntaxKind.AsyncKeyword)
+                || (node is SimpleNameSyntax { Identifier.Text: "Task" or "ValueTask" })
+                || (GetModifiers(node).Any(SyntaxKind.AsyncKeyword) && !IsProcedure(node, file.Path))
             select $"{file.GetLocation(node)}: {node.Kind()}";
-        Sources.AssertNone("State is owned by a loop, so Log and Cluster must not use lock or async:", findings);
+        Sources.AssertNone(
+            "State is owned by a loop, so Log and Cluster must not use locks or tasks, and only Cluster may have procedures:",
+            findings
+        );
     }
 
     /// <summary>The metadata log is exempt, because a node cannot continue without it, whatever the cause.</summary>
@@ -271,6 +275,12 @@ public sealed class BannedTests
             select $"{file.GetLocation(type)}: {type.Identifier.Text}";
         Sources.AssertNone("Keep each type in one file, unless a source generator writes a part of it:", findings);
     }
+
+    // A lambda has no declared type, so it counts if a procedure contains it.
+    private static bool IsProcedure(SyntaxNode node, string path) =>
+        path.StartsWith("src/Barnabas.Cluster/", StringComparison.Ordinal)
+        && (node is LocalFunctionStatementSyntax local ? local.ReturnType : node.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.ReturnType)
+            is SimpleNameSyntax { Identifier.Text: "Procedure" };
 
     private static IEnumerable<SourceFile> GetSimulatedBrokerFiles() =>
         Sources.CSharp(Broker).Where(file => !NotSimulated.Any(part => file.Path.StartsWith($"{Broker}/{part}", StringComparison.Ordinal)));

@@ -44,8 +44,8 @@ internal sealed class MirrorSynchronizer
         _groups = new GroupSynchronizer(local);
         _synchronization = new RepeatedProcedure(local.Loop, SynchronizeAsync);
         _transitions = new RepeatedProcedure(local.Loop, AdvanceStatesAsync);
-        _synchronization.Request();
-        _transitions.Request();
+        _synchronization.Expedite();
+        _transitions.Expedite();
     }
 
     /// <summary>Applies the current settings, and starts any promotion or truncation immediately.</summary>
@@ -56,12 +56,12 @@ internal sealed class MirrorSynchronizer
         _promotionNotes.RemoveOutdated(_local.Image);
         if (!_transitions.IsRunning && topics.Any(IsInTransition))
         {
-            _transitions.Request();
+            _transitions.Expedite();
         }
     }
 
     /// <summary>Synchronizes without waiting for the interval.</summary>
-    public void SynchronizeSoon() => _synchronization.Request();
+    public void SynchronizeSoon() => _synchronization.Expedite();
 
     /// <summary>Returns the mirror's status without its partitions.</summary>
     public DescribeStatisticsResponse.Mirror Describe() =>

@@ -32,7 +32,7 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
     // The topics that were tiered at the last backup. Only the worker uses them.
     private List<TopicBackup>? _tiered;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         // The backups continue after the last tiered topic is deleted, so that a restore does not bring it back.
         var image = broker.Metadata.Image;
@@ -40,30 +40,26 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
         var contents = (image.Topics, image.Configs, image.Security, Tier.GetOwnershipVersion());
         if (!isUsed || !Tier.HasValidSession() || (broker.Clock.MonotonicUs < _dueUs && contents == _uploaded))
         {
-            EndRound();
             return;
         }
 
-        Upload(
-            () => WriteMetadata(image),
-            () =>
-                AsyncSteps.RunInSequence(
-                    [
-                        .. broker
-                            .Replicas.Table.Snapshot()
-                            .Where(HasNewPositions)
-                            .Select(replica => new Action<Action>(next => UploadPositions(replica, next))),
-                    ],
-                    () =>
-                    {
-                        _uploaded = contents;
+        await UploadAsync(() => WriteMetadata(image));
+        foreach (var replica in broker.Replicas.Table.Snapshot().Where(HasNewPositions).ToList())
+        {
+            var (version, positions) = await Steps.FromCallback<((int, long, int), PositionBackup[]?)>(done =>
+                replica.Shard.Loop.Post(new ActionTask(() => done((GetVersion(replica), ReadPositions(replica)))))
+            );
+            if (positions is not null)
+            {
+                await UploadAsync(() => folder.Write(replica.Partition.Topic, replica.Partition.Partition, positions));
+                _positionsAt[(replica.TopicId, replica.Partition.Partition)] = version;
+            }
+        }
 
-                        // The round at the end of the last interval must not be too early.
-                        _dueUs = broker.Clock.MonotonicUs + (1000 * (Intervals - 0.5) * Tier.TaskIntervalMs);
-                        EndRound();
-                    }
-                )
-        );
+        _uploaded = contents;
+
+        // The round at the end of the last interval must not be too early.
+        _dueUs = broker.Clock.MonotonicUs + (1000 * (Intervals - 0.5) * Tier.TaskIntervalMs);
     }
 
     private (int, long, int) GetVersion(Replica replica) =>
@@ -96,28 +92,6 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
     private bool HasNewPositions(Replica replica) =>
         replica is { Partition.Topic: TopicNames.ConsumerOffsets or TopicNames.ShareGroupState, State.IsLeader: true }
         && !(_positionsAt.TryGetValue((replica.TopicId, replica.Partition.Partition), out var version) && version == GetVersion(replica));
-
-    private void UploadPositions(Replica replica, Action next) =>
-        replica.Shard.Loop.Post(
-            new ActionTask(() =>
-            {
-                var version = GetVersion(replica);
-                if (ReadPositions(replica) is not { } positions)
-                {
-                    Then(next)(null);
-                    return;
-                }
-
-                Upload(
-                    () => folder.Write(replica.Partition.Topic, replica.Partition.Partition, positions),
-                    () =>
-                    {
-                        _positionsAt[(replica.TopicId, replica.Partition.Partition)] = version;
-                        next();
-                    }
-                );
-            })
-        );
 
     // Runs on the replica's shard. A coordinator that is loading has only a part of its state, so the result is then null.
     private PositionBackup[]? ReadPositions(Replica replica)
@@ -152,15 +126,9 @@ internal sealed class BackupTask(Loop loop, TieringDependencies tier, BrokerCont
             : null;
     }
 
-    private void Upload(Action write, Action next) =>
-        Tier.Workers.Run(
-            TierWork.Periodic,
-            0,
-            () =>
-            {
-                Tier.VerifyOwner();
-                write();
-            },
-            Then(next)
-        );
+    private Procedure UploadAsync(Action write) => RunAsync(TierWork.Periodic, () =>
+        {
+            Tier.VerifyOwner();
+            write();
+        });
 }

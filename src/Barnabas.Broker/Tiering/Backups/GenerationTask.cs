@@ -16,7 +16,7 @@ internal sealed class GenerationTask(Loop loop, TieringDependencies tier, Broker
 
     private long _checkedUs = broker.Clock.MonotonicUs;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         if (
             broker.Clock.MonotonicUs - _checkedUs < 1000 * CheckIntervals * Tier.TaskIntervalMs
@@ -24,23 +24,14 @@ internal sealed class GenerationTask(Loop loop, TieringDependencies tier, Broker
                 != broker.Config.NodeId
         )
         {
-            EndRound();
             return;
         }
 
-        Tier.Workers.Run(
-            TierWork.Periodic,
-            0,
-            () =>
-            {
-                Tier.VerifyOwner();
-                generations.Rotate(Tier.GetTrustedTimeMs(), GenerationIntervals * Tier.TaskIntervalMs, () => Tier.Workers.RenewDeadline(0));
-            },
-            Then(() =>
-            {
-                _checkedUs = broker.Clock.MonotonicUs;
-                EndRound();
-            })
-        );
+        await RunAsync(TierWork.Periodic, () =>
+        {
+            Tier.VerifyOwner();
+            generations.Rotate(Tier.GetTrustedTimeMs(), GenerationIntervals * Tier.TaskIntervalMs, () => Tier.Workers.RenewDeadline(0));
+        });
+        _checkedUs = broker.Clock.MonotonicUs;
     }
 }

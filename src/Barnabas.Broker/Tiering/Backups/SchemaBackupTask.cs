@@ -57,18 +57,28 @@ internal sealed class SchemaBackupTask(
         );
     }
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var image = broker.Metadata.Image;
         if (image.Topics.Find(StateTopics.Schemas)?.Find(0)?.Leader != broker.Config.NodeId || !TieredTopics.List(image).Any())
         {
             // Only the leader would notice that lost versions have returned.
             Tier.Failures.Resolve(FailureKind.Tiering, LossSubject);
-            EndRound();
             return;
         }
 
-        schemas.CatchUp(problem => Then(Upload)(problem is null ? null : new TieredStorageException(problem)));
+        if (await Steps.FromCallback<string?>(schemas.CatchUp) is { } problem)
+        {
+            throw Fail(new TieredStorageException(problem));
+        }
+
+        var (source, state, endOffset) = schemas.Current;
+        var version = (source, endOffset, Tier.GetOwnershipVersion());
+        if (source is not null && _uploaded != version)
+        {
+            await RunAsync(TierWork.Periodic, () => Upload(source, state));
+            _uploaded = version;
+        }
     }
 
     private static int GetHighestId(SchemaRecord[] backup) =>
@@ -77,42 +87,23 @@ internal sealed class SchemaBackupTask(
     private static bool Contains(SchemaState state, SchemaVersion version) =>
         state.ListById(version.Id).Any(each => each.Fingerprint == version.Fingerprint);
 
-    private void Upload()
+    // Runs on a worker.
+    private void Upload(SchemaSource? source, SchemaState state)
     {
-        var (source, state, endOffset) = schemas.Current;
-        var version = (source, endOffset, Tier.GetOwnershipVersion());
-        if (source is null || _uploaded == version)
+        Tier.VerifyOwner();
+        if (source != _uploaded.Source)
         {
-            EndRound();
-            return;
+            var previous = folder.ReadSchemas(isRequired: false) ?? [];
+            _previousId = GetHighestId(previous);
+            KeepLostSchemas(previous, state);
         }
 
-        Tier.Workers.Run(
-            TierWork.Periodic,
-            0,
-            () =>
-            {
-                Tier.VerifyOwner();
-                if (source != _uploaded.Source)
-                {
-                    var previous = folder.ReadSchemas(isRequired: false) ?? [];
-                    _previousId = GetHighestId(previous);
-                    KeepLostSchemas(previous, state);
-                }
+        if (_lost.RemoveAll(lost => Contains(state, lost)) > 0 && _lost is [])
+        {
+            Tier.Failures.Resolve(FailureKind.Tiering, LossSubject);
+        }
 
-                if (_lost.RemoveAll(lost => Contains(state, lost)) > 0 && _lost is [])
-                {
-                    Tier.Failures.Resolve(FailureKind.Tiering, LossSubject);
-                }
-
-                folder.Write(state.ToRecords(writer: "backup", _previousId));
-            },
-            Then(() =>
-            {
-                _uploaded = version;
-                EndRound();
-            })
-        );
+        folder.Write(state.ToRecords(writer: "backup", _previousId));
     }
 
     // Runs on a worker. After an election, the backup may have the last copy of the schemas of uploaded records.

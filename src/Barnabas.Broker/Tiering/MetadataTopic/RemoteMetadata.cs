@@ -83,7 +83,7 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
     private RemoteMetadataReader GetReader(TopicImage topic, int partition) =>
         _readers.TryGetValue(partition, out var reader) && reader.TopicId == topic.Id
             ? reader
-            : _readers[partition] = new RemoteMetadataReader(broker, dependencies, topic.Id, partition, Post);
+            : _readers[partition] = new RemoteMetadataReader(broker, dependencies, topic.Id, partition, _loop, new(_loop, Post));
 
     private void Post(Action action) =>
         _loop.Post(

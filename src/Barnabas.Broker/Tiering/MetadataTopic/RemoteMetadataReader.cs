@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Reading;
@@ -13,21 +14,22 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Broker.Tiering.MetadataTopic;
 
 /// <summary>
-/// Replays one partition of <c>__remote_log_metadata</c> from its leader, starting at a local snapshot. Owned by the loop of <see
-/// cref="RemoteMetadata"/>, to which <paramref name="post"/> returns.
+/// Replays one partition of <c>__remote_log_metadata</c> from its leader, starting at a local snapshot. Owned by the loop of
+/// <see cref="RemoteMetadata"/>.
 /// </summary>
 internal sealed class RemoteMetadataReader(
     BrokerContext broker,
     BrokerTieringDependencies dependencies,
     Uuid topicId,
     int partition,
-    Action<Action> post
+    Loop loop,
+    ProcedureSteps steps
 )
 {
     private const int MinRecordsPerSnapshot = 1000;
 
-    private Action<RemoteMetadataState, Exception?>? _waiting,
-        _served;
+    private Action<RemoteMetadataState, Exception?>? _waiting;
+    private RepeatedProcedure? _passes;
     private long _snapshotOffset;
 
     // The leader epoch in which the topic was last known to have the replayed records.
@@ -48,85 +50,80 @@ internal sealed class RemoteMetadataReader(
     /// </summary>
     public void CatchUp(Action<RemoteMetadataState, Exception?> done)
     {
-        if (_waiting is null && _served is null)
+        if (_waiting is null)
         {
-            post(BeginPass);
+            (_passes ??= new(loop, RunPassAsync)).Request();
         }
 
         _waiting += done;
     }
 
-    private void BeginPass()
-    {
-        (_served, _waiting) = (_waiting, null);
-        if (broker.Metadata.Image.Topics.Find(topicId) is not { } topic || topic.Find(partition) is null)
-        {
-            Fail(ErrorCode.LeaderNotAvailable.ProtocolName());
-            return;
-        }
+    private static string Describe(ErrorCode error, long offset) =>
+        $"{(error == ErrorCode.None ? "no record" : error.ProtocolName())} at offset {offset}";
 
-        var source = new LeaderReader(broker, dependencies.Brokers, topic, partition, post);
-        source.FindOffset(SpecialOffsets.Latest, (error, endOffset) =>
-            OnEndOffset(source, topic.Partitions[partition].LeaderEpoch, error, endOffset)
-        );
+    private async Procedure<long?> RunPassAsync()
+    {
+        // The callers of this turn share the pass.
+        await steps.YieldAsync();
+        (var served, _waiting) = (_waiting!, null);
+        var problem = await ReplayAsync();
+        served(State, problem is null ? null : new TieredStorageException($"cannot read {Name}: {problem}"));
+        return null;
     }
 
-    private void OnEndOffset(LeaderReader source, int leaderEpoch, ErrorCode error, long endOffset)
+    // Returns why the replay is incomplete, or null.
+    private async Procedure<string?> ReplayAsync()
     {
+        if (broker.Metadata.Image.Topics.Find(topicId) is not { } topic || topic.Find(partition) is not { LeaderEpoch: var leaderEpoch })
+        {
+            return ErrorCode.LeaderNotAvailable.ProtocolName();
+        }
+
+        var source = new LeaderReader(broker, dependencies.Brokers, topic, partition, steps);
+        var (error, endOffset) = await source.FindOffsetAsync(SpecialOffsets.Latest);
         if (error != ErrorCode.None)
         {
-            Fail(error.ProtocolName());
-            return;
+            return error.ProtocolName();
         }
 
-        if (leaderEpoch == _verifiedEpoch || State.NextOffset == 0 || endOffset < State.NextOffset)
+        var hasLostRecords = endOffset < State.NextOffset;
+        if (leaderEpoch != _verifiedEpoch && State.NextOffset != 0 && !hasLostRecords)
         {
-            Continue(hasLostRecords: endOffset < State.NextOffset);
-            return;
-        }
+            (error, var isSame) = await source.FetchAsync<bool?>(State.NextOffset - 1, bytes =>
+                RecordBatchHeader.TryRead(bytes, out var batch) ? (batch.NextOffset, batch.Crc) == (State.NextOffset, State.LastCrc) : null
+            );
+            if (isSame is null)
+            {
+                return Describe(error, State.NextOffset - 1);
+            }
 
-        source.Fetch(State.NextOffset - 1, (failure, bytes) =>
-        {
-            if (RecordBatchHeader.TryRead(bytes, out var batch))
-            {
-                Continue(hasLostRecords: (batch.NextOffset, batch.Crc) != (State.NextOffset, State.LastCrc));
-            }
-            else
-            {
-                FailAt(State.NextOffset - 1, failure);
-            }
-        });
+            hasLostRecords = !isSame.Value;
+        }
 
         // A leader that remembered the lost segments would never add them to the topic again for the other replicas.
-        void Continue(bool hasLostRecords)
+        if (hasLostRecords)
         {
-            if (hasLostRecords)
+            broker.Log.Warn("tiering", $"{Name} has lost records; the leaders of the tiered partitions rebuild them from the store");
+            State = new(topicId);
+        }
+
+        _verifiedEpoch = leaderEpoch;
+        while (State.NextOffset is var offset && offset < endOffset)
+        {
+            (error, var problem) = await source.FetchAsync(offset, Apply);
+            if (problem is not null || State.NextOffset <= offset)
             {
-                broker.Log.Warn("tiering", $"{Name} has lost records; the leaders of the tiered partitions rebuild them from the store");
-                State = new(topicId);
+                return problem ?? Describe(error, offset);
             }
-
-            _verifiedEpoch = leaderEpoch;
-            Fetch(source, endOffset);
         }
+
+        WriteSnapshotIfDue();
+        return null;
     }
 
-    private void Fetch(LeaderReader source, long endOffset)
+    // Returns why the batches cannot be read, or null.
+    private string? Apply(ReadOnlySpan<byte> bytes)
     {
-        if (State.NextOffset >= endOffset)
-        {
-            WriteSnapshotIfDue();
-            EndPass(null);
-        }
-        else
-        {
-            source.Fetch(State.NextOffset, (error, bytes) => OnFetched(source, endOffset, error, bytes));
-        }
-    }
-
-    private void OnFetched(LeaderReader source, long endOffset, ErrorCode error, ReadOnlySpan<byte> bytes)
-    {
-        var before = State.NextOffset;
         try
         {
             State.Replay(bytes, (offset, cause) =>
@@ -136,35 +133,11 @@ internal sealed class RemoteMetadataReader(
                     new MalformedException($"the record at offset {offset} was skipped: {cause.Message}")
                 )
             );
+            return null;
         }
         catch (Exception e) when (e is MalformedException or DecompressionLimitException)
         {
-            Fail(e.Message);
-            return;
-        }
-
-        if (State.NextOffset > before)
-        {
-            Fetch(source, endOffset);
-        }
-        else
-        {
-            FailAt(before, error);
-        }
-    }
-
-    private void FailAt(long offset, ErrorCode error) =>
-        Fail($"{(error == ErrorCode.None ? "no record" : error.ProtocolName())} at offset {offset}");
-
-    private void Fail(string reason) => EndPass(new TieredStorageException($"cannot read {Name}: {reason}"));
-
-    private void EndPass(Exception? error)
-    {
-        _served!(State, error);
-        _served = null;
-        if (_waiting is not null)
-        {
-            post(BeginPass);
+            return e.Message;
         }
     }
 

@@ -237,7 +237,7 @@ public sealed class LocalMoves
         else
         {
             _disposal.Keep(move.From, old.Log);
-            if (move.HasAssigned)
+            if (move.LastActiveStage >= MoveStage.Assigning)
             {
                 RestoreSource(move, current);
             }
@@ -256,7 +256,7 @@ public sealed class LocalMoves
 
         // The image may not name the destination yet, so it cannot show whether this report is needed.
         _replicas.Assignments.Add(move.Source, move.From, move.To.Id);
-        if (move.HasFrozen && move.From.IsOnline)
+        if (move.LastActiveStage == MoveStage.Frozen && move.From.IsOnline)
         {
             _replicas.Replace(move.Source, move.Source.Log, move.From);
         }

@@ -12,24 +12,18 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
 {
     private readonly Queue<Action> _waitingFreezes = new();
     private readonly Queue<Action> _pausedSteps = new();
-    private bool _isFreezing;
 
-    /// <summary>Returns false if no move is about to finish. Otherwise, <paramref name="resume"/> runs after the last freeze.</summary>
-    public bool TryPause(Action resume)
-    {
-        if (_isFreezing)
-        {
-            _pausedSteps.Enqueue(resume);
-        }
+    /// <summary>Whether a move is about to finish, so that the others must pause.</summary>
+    public bool IsFreezing { get; private set; }
 
-        return _isFreezing;
-    }
+    /// <summary>Runs an action after the last freeze. Call it only while <see cref="IsFreezing"/>.</summary>
+    public void Pause(Action resume) => _pausedSteps.Enqueue(resume);
 
     /// <summary>Runs an action when its move is next. The move then calls <see cref="Freeze"/> or <see cref="Continue"/>.</summary>
     public void Enqueue(Action begin)
     {
         _waitingFreezes.Enqueue(begin);
-        if (!_isFreezing)
+        if (!IsFreezing)
         {
             Continue();
         }
@@ -38,9 +32,9 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
     /// <summary>Starts the next enqueued move, or resumes the paused ones.</summary>
     public void Continue()
     {
-        _isFreezing = _waitingFreezes.TryDequeue(out var begin);
+        IsFreezing = _waitingFreezes.TryDequeue(out var begin);
         begin?.Invoke();
-        while (!_isFreezing && _pausedSteps.TryDequeue(out var resume))
+        while (!IsFreezing && _pausedSteps.TryDequeue(out var resume))
         {
             resume();
         }

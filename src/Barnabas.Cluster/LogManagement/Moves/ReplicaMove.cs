@@ -15,8 +15,11 @@ internal enum MoveStage
     /// <summary>The future log has nearly caught up, and the new directory is being reported to the controller.</summary>
     Assigning,
 
-    /// <summary>The move waits for earlier ones, catches up, and takes the replica offline to copy the remainder.</summary>
+    /// <summary>The move waits for earlier ones, catches up, and takes the replica offline.</summary>
     Freezing,
+
+    /// <summary>The replica is offline with a complete log, and the remainder is being copied.</summary>
+    Frozen,
 
     /// <summary>The move has completed or was aborted.</summary>
     Ended,
@@ -43,16 +46,7 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>Whether the move was cancelled. Thread-safe.</summary>
     public bool IsCancelled => Volatile.Read(ref _cancelled) != 0;
 
-    /// <summary>Whether the replica was taken offline for the final copy.</summary>
-    public bool HasFrozen { get; internal set; }
-
-    /// <summary>Whether the controller may have been notified of the new directory.</summary>
-    public bool HasAssigned { get; internal set; }
-
     internal bool CanContinue => !IsCancelled && source.Failure is null && to.IsOnline;
-
-    /// <summary>Whether the source had no space for its marker at the last attempt.</summary>
-    internal bool IsSourceFull { get; set; }
 
     /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
@@ -63,9 +57,13 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
         set
         {
             Check.That(value == field + 1 || value == MoveStage.Ended);
+            LastActiveStage = value == MoveStage.Ended ? LastActiveStage : value;
             field = value;
         }
     }
+
+    /// <summary>How far the move has come, which decides what must be undone if it fails.</summary>
+    internal MoveStage LastActiveStage { get; private set; }
 
     /// <summary>Called once with the result.</summary>
     internal Action<MoveResult>? Ended { get; set; }

@@ -51,6 +51,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private long _debtUs;
     private bool _isStopped;
 
+    private ProcedureSteps Steps => field ??= new(dependencies.Loop, Post);
+
     /// <summary>
     /// Starts a move. <paramref name="ended"/> runs once on the owning loop, with no log if the broker stops first. Thread-safe.
     /// </summary>
@@ -66,8 +68,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                     return;
                 }
 
-                _moves.Add(move);
-                PauseCompaction(move, isPaused: true, () => Post(() => Step(move)));
+                _ = RunAsync(move);
             })
         );
 
@@ -94,215 +95,224 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             })
         );
 
-    private void Step(ReplicaMove move)
+    private async Procedure RunAsync(ReplicaMove move)
     {
-        if (!move.CanContinue)
-        {
-            Abort(move);
-            return;
-        }
-
-        if (!move.To.Health.FreeSpace.IsAvailable || move.To.Health.CheckpointShortage is not null)
-        {
-            Schedule(RetryUs, () => Step(move));
-            return;
-        }
-
-        // Only the future log tells the next startup of the move, so it must not wait for the throttle.
-        if (move.Copy is null && !TryOnDestination(move, () => Open(move, move.Source.View)))
-        {
-            Abort(move);
-            return;
-        }
-
-        if (_freezes.TryPause(() => Post(() => Step(move))))
-        {
-            return;
-        }
-
-        // Pauses are short, so that a new rate or a cancellation takes effect promptly.
-        if (GetPauseUs() is > 0 and var pauseUs)
-        {
-            Schedule(pauseUs, () => Step(move));
-            return;
-        }
-
-        var view = move.Source.View;
-        if (!TryCopy(move, view, out var bytes))
-        {
-            Abort(move);
-            return;
-        }
-
-        _debtBytes += bytes;
-        if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
-        {
-            // The view is outdated, or the source log ends with offsets that no batch covers, so that the copy must wait for an append.
-            Schedule(RetryUs, () => Step(move));
-        }
-        else if (IsBehind(move, view))
-        {
-            Schedule(0, () => Step(move));
-        }
-        else
-        {
-            Assign(move);
-        }
+        _moves.Add(move);
+        await Steps.FromCallback(done => PauseCompaction(move, isPaused: true, done));
+        var (log, promotedPath) =
+            await CopyAsync(move) && await AssignDestinationAsync(move) && await FreezeAsync(move) ? Finish(move) : (null, null);
+        var leftover = log is null ? await AbortAsync(move, promotedPath) : null;
+        Release(move);
+        _moves.Remove(move);
+        move.Ended!(new MoveResult(log, leftover));
     }
 
-    // Flush and mark the copies now, to shorten the time that the replica is offline.
-    private void Assign(ReplicaMove move)
+    // Copies at the throttled rate until little remains, and marks both copies.
+    private async Procedure<bool> CopyAsync(ReplicaMove move)
     {
-        if (
-            !TryOnDestination(move, move.Copy!.Flush)
-            || !TryOnDestination(move, () => move.To.Files.MoveMarker.Create(move.Copy.Log))
-            || !TryOn(move.From, move, () => MarkSource(move))
-        )
+        var hasReportedSpace = false;
+        while (move.CanContinue)
         {
-            Abort(move);
-            return;
-        }
-
-        if (move.IsSourceFull)
-        {
-            Schedule(RetryUs, () => Step(move));
-            return;
-        }
-
-        move.Stage = MoveStage.Assigning;
-        move.HasAssigned = true;
-        var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
-        dependencies.Assign(assignment, error => Post(() =>
+            if (!move.To.Health.FreeSpace.IsAvailable || move.To.Health.CheckpointShortage is not null)
             {
-                if (error != ErrorCode.None)
+                await Steps.DelayAsync(RetryUs);
+                continue;
+            }
+
+            // Only the future log tells the next startup of the move, so it must not wait for the throttle.
+            if (move.Copy is null && !TryOnDestination(move, () => Open(move, move.Source.View)))
+            {
+                return false;
+            }
+
+            if (_freezes.IsFreezing)
+            {
+                await Steps.FromCallback(_freezes.Pause);
+                continue;
+            }
+
+            // Pauses are short, so that a new rate or a cancellation takes effect promptly.
+            if (GetPauseUs() is > 0 and var pauseUs)
+            {
+                await Steps.DelayAsync(pauseUs);
+                continue;
+            }
+
+            var view = move.Source.View;
+            if (!TryCopy(move, view, out var bytes))
+            {
+                return false;
+            }
+
+            _debtBytes += bytes;
+            if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
+            {
+                // The view is outdated, or the source log ends with offsets that no batch covers, so the copy must wait for an append.
+                await Steps.DelayAsync(RetryUs);
+            }
+            else if (IsBehind(move, view))
+            {
+                await Steps.YieldAsync();
+            }
+            else if (Mark(move) is { } isMarked)
+            {
+                return isMarked;
+            }
+            else
+            {
+                // Operators move replicas to free a disk, so a full source must not discard the copy.
+                if (!hasReportedSpace)
                 {
-                    ReportFailure(move, $"the controller responded with {error}");
-                    Abort(move);
-                    return;
+                    dependencies.Report(
+                        $"the move of {move.Source.Partition} waits until {move.From.Files.Path} has space for an empty file"
+                    );
                 }
 
-                move.Stage = MoveStage.Freezing;
-                _freezes.Enqueue(() => Post(() => CatchUp(move, long.MaxValue)));
-            }));
+                hasReportedSpace = true;
+                await Steps.DelayAsync(RetryUs);
+            }
+        }
+
+        return false;
+    }
+
+    // Flushes and marks the copies now, to shorten the time that the replica is offline. Returns null if the source is full.
+    private bool? Mark(ReplicaMove move)
+    {
+        var isSourceFull = false;
+        var isMarked =
+            TryOnDestination(move, move.Copy!.Flush)
+            && TryOnDestination(move, () => move.To.Files.MoveMarker.Create(move.Copy.Log))
+            && TryOn(move.From, move, () =>
+            {
+                try
+                {
+                    move.From.Files.MoveMarker.Create(move.Source.Log);
+                }
+                catch (DiskFullException)
+                {
+                    isSourceFull = true;
+                }
+            });
+        return isSourceFull ? null : isMarked;
+    }
+
+    private async Procedure<bool> AssignDestinationAsync(ReplicaMove move)
+    {
+        move.Stage = MoveStage.Assigning;
+        var error = await AssignAsync(move, move.To);
+        return error == ErrorCode.None || ReportFailure(move, $"the controller responded with {error}");
+    }
+
+    private Procedure<ErrorCode> AssignAsync(ReplicaMove move, ReplicaDirectory directory) =>
+        Steps.FromCallback<ErrorCode>(done =>
+            dependencies.Assign(new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, directory.Id), done)
+        );
+
+    // Takes the replica offline once it is this move's turn. Returns whether the move can finish.
+    private async Procedure<bool> FreezeAsync(ReplicaMove move)
+    {
+        move.Stage = MoveStage.Freezing;
+        await Steps.FromCallback(_freezes.Enqueue);
+        if (!await CatchUpAsync(move))
+        {
+            _freezes.Continue();
+            return false;
+        }
+
+        if (!await Steps.FromCallback<bool>(done => _freezes.Freeze(move, done)))
+        {
+            return false;
+        }
+
+        // A crash after the rename would otherwise restore the records that were deleted from the first segment.
+        move.Stage = MoveStage.Frozen;
+        return !move.Source.State.Config.NeedsDurableLogStart
+            || await Steps.FromCallback<bool>(move.To.Shards[0].Maintenance.WriteLogStarts);
     }
 
     // Copies what has arrived while the move waited, so that producers do not wait for that. The metadata already names the
     // destination, so this must end soon: the throttle does not apply, and each pass has at most half the records of the last.
-    private void CatchUp(ReplicaMove move, long maxLag)
+    private async Procedure<bool> CatchUpAsync(ReplicaMove move)
     {
-        var view = move.Source.View;
-        if (!move.CanContinue || !TryOnDestination(move, () => move.Copy!.Follow(view, dependencies.Loop.NowWallMs)))
+        for (var maxLag = long.MaxValue; ; )
         {
-            AbortCatchUp(move);
-        }
-        else if (view.LogEndOffset - move.Copy!.Log.LogEndOffset is var lag && lag <= maxLag && IsBehind(move, view))
-        {
-            CopyUntil(move, view.LogEndOffset, () => CatchUp(move, lag / 2));
-        }
-        else
-        {
-            _freezes.Freeze(move, isComplete => Post(() => StoreLogStart(move, isComplete)));
+            var view = move.Source.View;
+            if (!move.CanContinue || !TryOnDestination(move, () => move.Copy!.Follow(view, dependencies.Loop.NowWallMs)))
+            {
+                return false;
+            }
+
+            var lag = view.LogEndOffset - move.Copy!.Log.LogEndOffset;
+            if (lag > maxLag || !IsBehind(move, view))
+            {
+                return true;
+            }
+
+            if (!await CopyUntilAsync(move, view.LogEndOffset))
+            {
+                return false;
+            }
+
+            maxLag = lag / 2;
+            await Steps.YieldAsync();
         }
     }
 
-    private void CopyUntil(ReplicaMove move, long endOffset, Action flushed)
+    private async Procedure<bool> CopyUntilAsync(ReplicaMove move, long endOffset)
     {
-        var view = move.Source.View;
-        if (
-            !move.CanContinue
-            || !(move.To.Health.FreeSpace.IsAvailable || ReportFailure(move, $"{move.To.Files.Path} has too little free space"))
-            || !TryCopy(move, view, out var bytes)
-        )
+        while (true)
         {
-            AbortCatchUp(move);
-            return;
-        }
+            var view = move.Source.View;
+            if (
+                !move.CanContinue
+                || !(move.To.Health.FreeSpace.IsAvailable || ReportFailure(move, $"{move.To.Files.Path} has too little free space"))
+                || !TryCopy(move, view, out var bytes)
+            )
+            {
+                return false;
+            }
 
-        _debtBytes += bytes;
+            _debtBytes += bytes;
 
-        // An outdated view can return nothing although records remain.
-        if (move.Copy!.Log.LogEndOffset < endOffset && (bytes > 0 || view != move.Source.View))
-        {
-            Post(() => CopyUntil(move, endOffset, flushed));
-        }
-        else if (TryOnDestination(move, move.Copy.Flush))
-        {
-            Post(flushed);
-        }
-        else
-        {
-            AbortCatchUp(move);
-        }
-    }
+            // An outdated view can return nothing although records remain.
+            if (move.Copy!.Log.LogEndOffset >= endOffset || (bytes == 0 && view == move.Source.View))
+            {
+                return TryOnDestination(move, move.Copy.Flush);
+            }
 
-    private void AbortCatchUp(ReplicaMove move)
-    {
-        Abort(move);
-        _freezes.Continue();
+            await Steps.YieldAsync();
+        }
     }
 
     private bool IsBehind(ReplicaMove move, LogView source) =>
         source.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > dependencies.ChunkBytes;
 
-    // Operators move replicas to free a disk, so a full source must not discard the copy.
-    private void MarkSource(ReplicaMove move)
-    {
-        try
-        {
-            move.From.Files.MoveMarker.Create(move.Source.Log);
-            move.IsSourceFull = false;
-        }
-        catch (DiskFullException)
-        {
-            if (!move.IsSourceFull)
-            {
-                dependencies.Report($"the move of {move.Source.Partition} waits until {move.From.Files.Path} has space for an empty file");
-            }
-
-            move.IsSourceFull = true;
-        }
-    }
-
-    // A crash after the rename would otherwise restore the records that were deleted from the first segment.
-    private void StoreLogStart(ReplicaMove move, bool isComplete)
-    {
-        move.HasFrozen = isComplete;
-        if (!isComplete || !move.Source.State.Config.NeedsDurableLogStart)
-        {
-            Finish(move, isComplete);
-            return;
-        }
-
-        move.To.Shards[0].Maintenance.WriteLogStarts(isWritten => Post(() => Finish(move, isWritten)));
-    }
-
-    private void Finish(ReplicaMove move, bool canComplete)
+    // Returns the log in its new directory, or null. The path is set if the future log was renamed.
+    private (PartitionLog? Log, string? PromotedPath) Finish(ReplicaMove move)
     {
         var last = move.Source.View;
-        if (!canComplete || !TryCopyAll(move, last))
+        if (!TryCopyAll(move, last) || move.Copy!.Log.LogEndOffset != last.LogEndOffset)
         {
-            Abort(move);
-            return;
+            return (null, null);
         }
 
         // A copy from before the restart may have records that the source has compacted since.
         var firstDirtyOffset = move.Leftover is null ? last.FirstDirtyOffset : -1;
         PartitionLog? log = null;
         string? promotedPath = null;
-        var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && TryOnDestination(move, () =>
-            {
-                move.Copy.Complete(last);
-                log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs, path => promotedPath = path).Log;
-                move.Copy.PassRecentBatches(log);
-            });
+        var isDone = TryOnDestination(move, () =>
+        {
+            move.Copy.Complete(last);
+            log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs, path => promotedPath = path).Log;
+            move.Copy.PassRecentBatches(log);
+        });
         if (!isDone)
         {
             log?.Abandon();
-            Abort(move, promotedPath);
-            return;
         }
 
-        End(move, new MoveResult(log, null));
+        return (isDone ? log : null, promotedPath);
     }
 
     private bool TryCopyAll(ReplicaMove move, LogView source)
@@ -384,8 +394,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     }
 
     // Discard the future log unless the source has failed. In that case the future log may be the best remaining copy, and the next startup
-    // decides whether to keep it.
-    private void Abort(ReplicaMove move, string? promotedPath = null)
+    // decides whether to keep it. Returns a directory to remove, or null.
+    private async Procedure<string?> AbortAsync(ReplicaMove move, string? promotedPath)
     {
         string? leftover = null;
         var keepsCopy = move.Source.Failure is { Error: ErrorCode.KafkaStorageError };
@@ -411,40 +421,26 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         PauseCompaction(move, isPaused: false, static () => { });
         if (promotedPath is not null && leftover is null)
         {
-            AssignSource(move);
-            return;
+            await AssignSourceAsync(move);
         }
 
-        End(move, new MoveResult(null, leftover));
+        return leftover;
     }
 
     // A startup would prefer the copy that remains at the destination, so the source stays offline until the metadata names it again.
-    private void AssignSource(ReplicaMove move)
+    private async Procedure AssignSourceAsync(ReplicaMove move)
     {
         Release(move);
         move.Copy = null;
-        var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.From.Id);
-        dependencies.Assign(assignment, error => Post(() =>
-            {
-                if (error != ErrorCode.None)
-                {
-                    ReportFailure(
-                        move,
-                        $"the controller responded with {error}, so the replica is offline; remove the new copy, "
-                            + $"delete any file {MoveMarker.FileName} in the old one, and restart the broker"
-                    );
-                    move.Source.Log.Fail();
-                }
-
-                End(move, new MoveResult(null, null));
-            }));
-    }
-
-    private void End(ReplicaMove move, MoveResult result)
-    {
-        Release(move);
-        _moves.Remove(move);
-        move.Ended!(result);
+        if (await AssignAsync(move, move.From) is not ErrorCode.None and var error)
+        {
+            ReportFailure(
+                move,
+                $"the controller responded with {error}, so the replica is offline; remove the new copy, "
+                    + $"delete any file {MoveMarker.FileName} in the old one, and restart the broker"
+            );
+            move.Source.Log.Fail();
+        }
     }
 
     // A later move of the same log posts to the same shard, so the last change wins.
@@ -504,24 +500,14 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         return (long)Math.Min(_debtBytes * 1_000_000 / rate, MaxPauseUs);
     }
 
-    private void Schedule(long us, Action action)
-    {
-        if (us == 0)
-        {
-            Post(action);
-            return;
-        }
-
-        dependencies.Loop.Timers.Set(new ActionTimer(() => RunUnlessStopped(action)), dependencies.Loop.NowUs + us);
-    }
-
-    private void Post(Action action) => dependencies.Loop.Post(new ActionTask(() => RunUnlessStopped(action)));
-
-    private void RunUnlessStopped(Action action)
-    {
-        if (!_isStopped)
-        {
-            action();
-        }
-    }
+    private void Post(Action action) =>
+        dependencies.Loop.Post(
+            new ActionTask(() =>
+            {
+                if (!_isStopped)
+                {
+                    action();
+                }
+            })
+        );
 }

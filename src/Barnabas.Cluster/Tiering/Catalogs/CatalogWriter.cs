@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Cluster.Tiering.Tasks;
 using Barnabas.Log;
@@ -28,12 +29,11 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
     /// <summary>The stored catalog, which also lists this leader's future uploads, or null until it has been written.</summary>
     public SegmentCatalog? Stored => _source == owner.LogVersion ? _stored : null;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         if (!owner.IsLeader || owner.Replica.State.Config.Tiering is null)
         {
             _stored = null;
-            EndRound();
             return;
         }
 
@@ -47,22 +47,15 @@ internal sealed class CatalogWriter(TieredReplica owner, Action onStored)
         var contents = (owner.Segments, view.LogStartOffset, Tier.GetOwnershipVersion());
         if (owner.IsRebuilding || (_stored is not null && contents == _contents && owner.Loop.NowUs < _dueUs))
         {
-            EndRound();
             return;
         }
 
-        Run(
-            TierWork.Catalog,
-            () => Write(view, contents.Segments!),
-            stored =>
-            {
-                // A delayed write by the previous leader can replace the catalog, so the comparisons are most frequent after the election.
-                _dueUs = owner.Loop.NowUs + Math.Min(owner.Loop.NowUs - _sinceUs, 1000.0 * MaxIntervals * Tier.TaskIntervalMs);
-                (_stored, _contents) = (stored, contents);
-                EndRound();
-                onStored();
-            }
-        );
+        var stored = await GetAsync(TierWork.Catalog, () => Write(view, contents.Segments!));
+
+        // A delayed write by the previous leader can replace the catalog, so the comparisons are most frequent after the election.
+        _dueUs = owner.Loop.NowUs + Math.Min(owner.Loop.NowUs - _sinceUs, 1000.0 * MaxIntervals * Tier.TaskIntervalMs);
+        (_stored, _contents) = (stored, contents);
+        onStored();
     }
 
     // Runs on a worker. Returns null if another replica may lead.

@@ -21,7 +21,7 @@ namespace Barnabas.Cluster.Tiering.Recovery;
 /// </summary>
 internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $"recovering the leader of {owner.Partition}")
 {
-    private const long RetryMs = 10;
+    private const long RetryUs = 10_000;
 
     // The listed segments that are no longer in the store.
     private readonly HashSet<Uuid> _removed = [];
@@ -60,18 +60,32 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         _timeout?.Cancel();
     }
 
-    protected override void BeginRound() => ReadMetadata(Owner.Partition, segments =>
+    protected override async Procedure RunRoundAsync()
+    {
+        var segments = await ReadMetadataAsync(Owner.Partition);
+        Owner.Update(segments);
+        _removed.Clear();
+        _isSearchOptional =
+            !RecoveryRules.HasLostRecords(Replica) && FindEnd(catalog: null) is null && segments.DeletedEnd <= Replica.View.LogEndOffset;
+        _firstSearchUs ??= Owner.Loop.NowUs;
+        UpdateTimeout();
+
+        var (catalog, unverified) = await SearchAsync();
+        _isSearchOptional = false;
+        VerifyOwnership(catalog, unverified);
+        if (await LoadPrefixAsync(catalog) is { } prefix)
         {
-            Owner.Update(segments);
-            _removed.Clear();
-            _isSearchOptional =
-                !RecoveryRules.HasLostRecords(Replica)
-                && FindEnd(catalog: null) is null
-                && segments.DeletedEnd <= Replica.View.LogEndOffset;
-            _firstSearchUs ??= Owner.Loop.NowUs;
-            UpdateTimeout();
-            Search(OnSearched);
-        });
+            await InstallAsync(prefix);
+            return;
+        }
+
+        Owner.RecoveredStart = FindStart(catalog);
+        Replica.Touch();
+
+        // A shortage or a crash may have interrupted an earlier recovery.
+        AbortLostTransactions();
+        End();
+    }
 
     // A quorum recovery skips all epochs and producer IDs that the lost controllers can have used. A restored backup reuses them.
     protected override bool Accepts(SegmentCatalog catalog) =>
@@ -79,8 +93,8 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
 
     protected override void OnSegmentsFound() => _isSearchOptional = false;
 
-    protected override void Fail(Exception error) =>
-        base.Fail(
+    protected override void OnFailed(Exception error) =>
+        base.OnFailed(
             error is TieredStorageException
                 ? new TieredStorageException(
                     $"{error.Message}. The partition is unavailable; see 'When a disk is lost' in docs/operate/tiered-storage.md"
@@ -88,15 +102,13 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
                 : error
         );
 
-    private void After(long delayMs, Action action) => new LoopTimer(Owner.Loop, () => Then(action)(null)).Set(delayMs);
-
     // The operator can change the timeout while the leader waits.
     private void UpdateTimeout()
     {
         _timeout?.Cancel();
         if (_isSearchOptional && Tier.GetRecoveryTimeoutMs() is >= 0 and var timeoutMs)
         {
-            _timeout ??= new(Owner.Loop, () => Then(EndIfOptional)(null));
+            _timeout ??= new(Owner.Loop, () => Post(EndIfOptional));
             _timeout.Set(Math.Max(0, timeoutMs - ((Owner.Loop.NowUs - _firstSearchUs!.Value) / 1000)));
         }
     }
@@ -110,9 +122,8 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         }
     }
 
-    private void OnSearched(SegmentCatalog? catalog, List<RemoteSegment> unverified)
+    private void VerifyOwnership(SegmentCatalog? catalog, List<RemoteSegment> unverified)
     {
-        _isSearchOptional = false;
         var end = FindEnd(catalog)?.End ?? Replica.View.LogEndOffset;
         var otherEnd = Owner
             .Segments!.All.Where(segment => segment.LastEpoch >= Replica.State.LeaderEpoch)
@@ -120,15 +131,11 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
             .Max(segment => (long?)segment.EndOffset);
         if (otherEnd > end && RecoveryRules.HasLostRecords(Replica))
         {
-            Fail(
+            throw Fail(
                 new TieredStorageException(
                     $"the store has records from offset {end} to {otherEnd - 1}, but no catalog shows that they belong to this cluster"
                 )
             );
-        }
-        else
-        {
-            Load(catalog);
         }
     }
 
@@ -152,7 +159,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
                 ? new RemoteRanges(segments, history).Between(0, long.MaxValue).ToArray()
                 : [new(latest, latest.StartOffset, latest.EndOffset)];
         var view = Replica.View;
-        if (ranges is not [.., var last] || last.End <= Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0))
+        if (ranges is not [.., var last] || last.End <= FindStart(catalog))
         {
             return null;
         }
@@ -162,66 +169,51 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
         return isAhead && epoch < Replica.State.LeaderEpoch ? last : null;
     }
 
-    private void Load(SegmentCatalog? catalog)
+    private long FindStart(SegmentCatalog? catalog) => Math.Max(Replica.View.LogStartOffset, catalog?.StartOffset ?? 0);
+
+    // Returns what the log must continue after, or null if it lacks no record.
+    private async Procedure<RemotePrefix?> LoadPrefixAsync(SegmentCatalog? catalog)
     {
-        var view = Replica.View;
-        var start = Math.Max(view.LogStartOffset, catalog?.StartOffset ?? 0);
-        if (FindEnd(catalog) is { } last)
+        while (FindEnd(catalog) is { } last)
         {
-            Run<RemotePrefix?>(
-                TierWork.Maintenance,
-                () =>
-                {
-                    if (!Tier.Objects.HasManifest(last.Segment))
-                    {
-                        // A wrong store can have a claim from before the first upload, but it has none of the partition's objects.
-                        return Tier.Objects.List(Owner.Partition).Count > 0
-                            ? null
-                            : throw new TieredStorageException(
-                                "the store has none of the uploaded segments; check the mount and the rsm.config settings"
-                            );
-                    }
+            var (view, start) = (Replica.View, FindStart(catalog));
+            if (await GetAsync(TierWork.Maintenance, () => LoadPrefix(view, start, last)) is { } prefix)
+            {
+                return prefix;
+            }
 
-                    var prefix = PrefixLoader.Load(Owner, last.Segment, start, last.End);
-                    Owner.VerifyCopies(view, prefix.StartOffset, prefix.FindCommonEnd(view));
-                    return prefix;
-                },
-                prefix =>
-                {
-                    if (prefix is not null)
-                    {
-                        Install(prefix);
-                        return;
-                    }
+            Tier.Warn($"the segment at offset {last.Segment.StartOffset} of {Owner.Partition} is no longer in the store");
+            _removed.Add(last.Segment.Id);
+        }
 
-                    Tier.Warn($"the segment at offset {last.Segment.StartOffset} of {Owner.Partition} is no longer in the store");
-                    _removed.Add(last.Segment.Id);
-                    Load(catalog);
-                }
-            );
-        }
-        else if (start > view.LogEndOffset)
-        {
-            Install(RemotePrefix.CreateEmpty(start));
-        }
-        else
-        {
-            Owner.RecoveredStart = start;
-            Replica.Touch();
-
-            // A shortage or a crash may have interrupted an earlier recovery.
-            AbortLostTransactions();
-            End();
-        }
+        return FindStart(catalog) > Replica.View.LogEndOffset ? RemotePrefix.CreateEmpty(FindStart(catalog)) : null;
     }
 
-    private void Install(RemotePrefix prefix)
+    // Runs on a worker. Returns null if the segment is no longer in the store.
+    private RemotePrefix? LoadPrefix(LogView view, long start, RemoteRange last)
+    {
+        if (!Tier.Objects.HasManifest(last.Segment))
+        {
+            // A wrong store can have a claim from before the first upload, but it has none of the partition's objects.
+            return Tier.Objects.List(Owner.Partition).Count > 0
+                ? null
+                : throw new TieredStorageException(
+                    "the store has none of the uploaded segments; check the mount and the rsm.config settings"
+                );
+        }
+
+        var prefix = PrefixLoader.Load(Owner, last.Segment, start, last.End);
+        Owner.VerifyCopies(view, prefix.StartOffset, prefix.FindCommonEnd(view));
+        return prefix;
+    }
+
+    private async Procedure InstallAsync(RemotePrefix prefix)
     {
         Replica.PublishStaged();
-        if (Replica.Failure is not null || !Replica.PrepareTruncation())
+        while (Replica.Failure is not null || !Replica.PrepareTruncation())
         {
-            After(RetryMs, () => Install(prefix));
-            return;
+            await Steps.DelayAsync(RetryUs);
+            Replica.PublishStaged();
         }
 
         var aborted = IsMirror ? [] : prefix.ListOpenTransactions();

@@ -1,3 +1,5 @@
+using Barnabas.Base.Loops;
+
 namespace Barnabas.Cluster.Tiering.Recovery;
 
 /// <summary>Searches the store for the leader's offsets that are neither local nor listed. Owned by the partition's shard.</summary>
@@ -11,31 +13,25 @@ internal sealed class MetadataRebuild(TieredReplica owner) : StoreSearch(owner, 
     /// <summary>Whether a search is running, which may find copies of local segments too.</summary>
     public bool IsSearching { get; private set; }
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var view = Owner.Replica.View;
         var hasHole = Owner.IsLeader && Owner.GetRanges(view)!.GetCoveredEnd(view.LogStartOffset) < view.LocalLogStartOffset;
         _dueUs = hasHole ? _dueUs : 0;
         if (!hasHole || Owner.Loop.NowUs < _dueUs)
         {
-            EndRound();
             return;
         }
 
         IsSearching = true;
-        Search(
-            (_, _) =>
-            {
-                IsSearching = false;
-                _dueUs = Owner.Loop.NowUs + (1000.0 * RepeatIntervals * Tier.TaskIntervalMs);
-                EndRound();
-            }
-        );
-    }
-
-    protected override void Fail(Exception error)
-    {
-        IsSearching = false;
-        base.Fail(error);
+        try
+        {
+            await SearchAsync();
+            _dueUs = Owner.Loop.NowUs + (1000.0 * RepeatIntervals * Tier.TaskIntervalMs);
+        }
+        finally
+        {
+            IsSearching = false;
+        }
     }
 }

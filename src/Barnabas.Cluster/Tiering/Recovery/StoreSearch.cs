@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Text;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Objects;
@@ -21,39 +22,43 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
     protected virtual void OnSegmentsFound() { }
 
     /// <summary>
-    /// Rebuilds the metadata, and continues with the stored catalog. Its log start offset and epoch history keep deleted and discarded
-    /// records hidden. If the store has no catalog of this history, the task continues with null and the segments that it has not added.
+    /// Rebuilds the metadata, and returns the stored catalog. Its log start offset and epoch history keep deleted and discarded
+    /// records hidden. If the store has no catalog of this history, returns null and the segments that it has not added.
     /// </summary>
-    protected void Search(Action<SegmentCatalog?, List<RemoteSegment>> next)
+    protected async Procedure<(SegmentCatalog? Catalog, List<RemoteSegment> Unverified)> SearchAsync()
     {
         var before = owner.Segments!;
-        Run(
-            TierWork.Maintenance,
-            () => (Catalog: ReadCatalog(before), Copies: InspectUndecided(before)),
-            found => ReadMetadata(owner.Partition, after =>
-                {
-                    owner.Update(after);
-                    if (found.Catalog is null || !Accepts(found.Catalog))
-                    {
-                        next(null, SelectUnknown(found.Copies.Select(copy => copy.Segment), before, after));
-                        return;
-                    }
+        var (catalog, copies) = await GetAsync(TierWork.Maintenance, () => (ReadCatalog(before), InspectUndecided(before)));
+        var after = await ReadMetadataAsync(owner.Partition);
+        owner.Update(after);
+        if (catalog is null || !Accepts(catalog))
+        {
+            return (null, SelectUnknown(copies.Select(copy => copy.Segment), before, after));
+        }
 
-                    var fork = FindFork(found.Catalog);
-                    var lost = SelectLost(found.Catalog, found.Copies, before, after);
+        var fork = FindFork(catalog);
+        var lost = SelectLost(catalog, copies, before, after);
 
-                    // Retention would delete the abandoned uploads if the metadata listed them.
-                    var neededEnd = Math.Min(fork, owner.Replica.View.LocalLogStartOffset);
-                    lost.RemoveAll(segment => segment.EndOffset > fork && segment.StartOffset >= neededEnd);
-                    if (lost is not [])
-                    {
-                        Tier.Warn($"adding {Plural.Format(lost.Count, "segment")} of {owner.Partition} from the store to the metadata");
-                        OnSegmentsFound();
-                    }
+        // Retention would delete the abandoned uploads if the metadata listed them.
+        var neededEnd = Math.Min(fork, owner.Replica.View.LocalLogStartOffset);
+        lost.RemoveAll(segment => segment.EndOffset > fork && segment.StartOffset >= neededEnd);
+        if (lost is not [])
+        {
+            Tier.Warn($"adding {Plural.Format(lost.Count, "segment")} of {owner.Partition} from the store to the metadata");
+            OnSegmentsFound();
+        }
 
-                    Write(lost, () => next(found.Catalog with { StartOffset = Math.Min(found.Catalog.StartOffset, fork) }, []));
-                })
-        );
+        foreach (var chunk in lost.Chunk(MaxSegmentsPerWrite))
+        {
+            RemoteSegment[] states =
+            [
+                .. chunk.SelectMany(segment => new[] { segment with { State = RemoteSegmentState.CopyStarted }, segment }),
+            ];
+            await CallAsync(done => Tier.Metadata.Write(states, done));
+            owner.Update(await ReadMetadataAsync(owner.Partition));
+        }
+
+        return (catalog with { StartOffset = Math.Min(catalog.StartOffset, fork) }, []);
     }
 
     private static List<RemoteSegment> SelectUnknown(IEnumerable<RemoteSegment> stored, RemoteSegments before, RemoteSegments after) =>
@@ -136,26 +141,5 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
                 .Where(segment => ranges.GetCoveredEnd(segment.StartOffset) < segment.EndOffset)
                 .OrderBy(segment => segment.StartOffset),
         ];
-    }
-
-    private void Write(List<RemoteSegment> lost, Action next)
-    {
-        if (lost is [])
-        {
-            next();
-            return;
-        }
-
-        Tier.Metadata.Write(
-            [
-                .. lost.Take(MaxSegmentsPerWrite)
-                    .SelectMany(segment => new[] { segment with { State = RemoteSegmentState.CopyStarted }, segment }),
-            ],
-            Then(() => ReadMetadata(owner.Partition, segments =>
-                {
-                    owner.Update(segments);
-                    Write([.. lost.Skip(MaxSegmentsPerWrite)], next);
-                }))
-        );
     }
 }

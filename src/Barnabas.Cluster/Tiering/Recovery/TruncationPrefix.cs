@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Tiering.Tasks;
 using Barnabas.Log;
 using Barnabas.Log.Tiering;
@@ -19,28 +20,20 @@ internal sealed class TruncationPrefix(TieredReplica owner) : TieringTask(owner.
         return _loaded == _wanted ? _prefix : null;
     }
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var (wanted, view) = (_wanted, owner.Replica.View);
         if (wanted == _loaded || !owner.IsLeader || !owner.Replica.Extensions.MustTruncate || owner.GetRanges(view) is not { } ranges)
         {
-            EndRound();
+            return;
         }
-        else if (ranges.Between(wanted.EndOffset - 1, wanted.EndOffset) is [var last])
+
+        if (ranges.Between(wanted.EndOffset - 1, wanted.EndOffset) is not [var last])
         {
-            Run(
-                TierWork.Maintenance,
-                () => PrefixLoader.Load(owner, last.Segment, view.LogStartOffset, wanted.EndOffset),
-                prefix =>
-                {
-                    (_loaded, _prefix) = (wanted, prefix);
-                    EndRound();
-                }
-            );
+            throw Fail(ranges.DescribeHole(wanted.EndOffset - 1, view));
         }
-        else
-        {
-            Fail(ranges.DescribeHole(wanted.EndOffset - 1, view));
-        }
+
+        _prefix = await GetAsync(TierWork.Maintenance, () => PrefixLoader.Load(owner, last.Segment, view.LogStartOffset, wanted.EndOffset));
+        _loaded = wanted;
     }
 }

@@ -19,37 +19,31 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
     /// <param name="replay">The <see cref="RemoteSegments.Replay"/> of a read that has listed the attempt.</param>
     public void Watch(RemoteSegment segment, object replay) => Post(() => Add(_undecided, new(segment, replay)));
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var attempts = _undecided.ToArray();
-        var remaining = attempts.Length;
         _undecided.Clear();
-        if (remaining == 0)
-        {
-            DeleteNext();
-        }
 
         // Concurrent reads share their requests, and an offline partition of the metadata does not fail the round.
-        foreach (var attempt in attempts)
+        await Procedure.ForEach(attempts, async attempt =>
+            Decide(attempt, (await TryReadMetadataAsync(attempt.Segment.Partition)).Segments)
+        );
+        while (_deleted.TryPeek(out var attempt))
         {
-            Tier.Metadata.Read(attempt.Segment.Partition, (segments, _) => Post(() => OnRead(attempt, segments)));
-        }
-
-        void OnRead(Attempt attempt, RemoteSegments segments)
-        {
-            Decide(attempt, segments);
-            if (--remaining == 0)
+            await RunAsync(TierWork.Maintenance, () =>
             {
-                DeleteNext();
-            }
+                Tier.VerifyStore();
+                Tier.Objects.Delete(attempt.Segment);
+            });
+            _deleted.Dequeue();
         }
     }
 
     // An object that cannot be deleted must not block the other deletions.
-    protected override void Fail(Exception error)
+    protected override void OnFailed(Exception error)
     {
         _deleted.Enqueue(_deleted.Dequeue());
-        base.Fail(error);
+        base.OnFailed(error);
     }
 
     private static void Add(Queue<Attempt> queue, Attempt attempt)
@@ -61,8 +55,6 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
 
         queue.Enqueue(attempt);
     }
-
-    private void Post(Action action) => Then(action)(null);
 
     private void Decide(Attempt attempt, RemoteSegments segments)
     {
@@ -83,30 +75,6 @@ public sealed class LateObjectCleaner(Loop loop, TieringDependencies tier) : Tie
         {
             Add(_deleted, attempt);
         }
-    }
-
-    private void DeleteNext()
-    {
-        if (!_deleted.TryPeek(out var attempt))
-        {
-            EndRound();
-            return;
-        }
-
-        Tier.Workers.Run(
-            TierWork.Maintenance,
-            0,
-            () =>
-            {
-                Tier.VerifyStore();
-                Tier.Objects.Delete(attempt.Segment);
-            },
-            Then(() =>
-            {
-                _deleted.Dequeue();
-                DeleteNext();
-            })
-        );
     }
 
     private sealed record Attempt(RemoteSegment Segment, object Replay);

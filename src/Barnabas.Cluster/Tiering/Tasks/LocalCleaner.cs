@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering.Objects;
@@ -20,12 +21,11 @@ internal sealed class LocalCleaner(TieredReplica owner)
 
     private Replica Replica => owner.Replica;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var view = Replica.View;
         if (Replica.State.Config.Tiering is not { } config || view.LocalLogStartOffset == view.LogEndOffset)
         {
-            EndRound();
             return;
         }
 
@@ -39,41 +39,29 @@ internal sealed class LocalCleaner(TieredReplica owner)
         }
 
         var maxBytes = ChunksPerRound * Tier.Objects.ChunkMemory.BlockBytes;
-        Run(
-            TierWork.LocalDisk,
-            () => LocalRetention.Create(Replica.Log, view, config, uploadedEnd, Tier.GetTrustedTimeMs(), maxBytes),
-            retention =>
-            {
-                if (!IsCurrent(view, config))
-                {
-                    EndRound();
-                    return;
-                }
-
-                if (retention is { Plan: { } plan, MissingSnapshot: null })
-                {
-                    Verify(view, ranges, plan.EndOffset, verifiedEnd =>
-                    {
-                        Check.That(plan.EndOffset <= verifiedEnd);
-                        Delete(retention, view, config);
-                    });
-                    return;
-                }
-
-                if (retention.MissingSnapshot is { } snapshot)
-                {
-                    owner.ChangeLog(log => log.AddProducerSnapshot(retention.Plan!.EndOffset, snapshot));
-                }
-                else if (owner.IsLeader && ranges.EndOffset > view.LogEndOffset)
-                {
-                    // Only a leader that has lost records has copies after its log. It uploads nothing, so no other task compares them.
-                    Verify(view, ranges, view.HighWatermark, _ => EndRound());
-                    return;
-                }
-
-                EndRound();
-            }
+        var retention = await GetAsync(TierWork.LocalDisk, () =>
+            LocalRetention.Create(Replica.Log, view, config, uploadedEnd, Tier.GetTrustedTimeMs(), maxBytes)
         );
+        if (!IsCurrent(view, config))
+        {
+            return;
+        }
+
+        if (retention is { Plan: { } plan, MissingSnapshot: null })
+        {
+            var verifiedEnd = await VerifyAsync(view, ranges, plan.EndOffset);
+            Check.That(plan.EndOffset <= verifiedEnd);
+            Delete(retention, view, config);
+        }
+        else if (retention.MissingSnapshot is { } snapshot)
+        {
+            owner.ChangeLog(log => log.AddProducerSnapshot(retention.Plan!.EndOffset, snapshot));
+        }
+        else if (owner.IsLeader && ranges.EndOffset > view.LogEndOffset)
+        {
+            // Only a leader that has lost records has copies after its log. It uploads nothing, so no other task compares them.
+            await VerifyAsync(view, ranges, view.HighWatermark);
+        }
     }
 
     private bool IsCurrent(LogView view, TieringConfig config) =>
@@ -89,57 +77,48 @@ internal sealed class LocalCleaner(TieredReplica owner)
                 Request();
             }
         }
-
-        EndRound();
     }
 
-    // Fails the round unless the copies of the local records before an offset are intact and equal. Passes on the offset up to which the
+    // Fails the round unless the copies of the local records before an offset are intact and equal. Returns the offset up to which the
     // verified copies cover the local log.
-    private void Verify(LogView view, RemoteRanges ranges, long endOffset, Action<long> next)
+    private async Procedure<long> VerifyAsync(LogView view, RemoteRanges ranges, long endOffset)
     {
         var copies = ranges.Between(view.LocalLogStartOffset, view.HighWatermark).ToArray();
         var (series, isLeader) = (owner.Catalog.Series, owner.IsLeader);
-        Run(
-            TierWork.Maintenance,
-            () =>
+        var faults = await GetAsync(TierWork.Maintenance, () =>
+        {
+            Tier.VerifyStore();
+            Tier.MarkDirectories();
+            List<CopyFault?> found = [.. copies.TakeWhile(copy => copy.Start < endOffset).Select(FindFault)];
+
+            // After a damaged copy, later ones may be damaged too, or may conflict with its replacement.
+            if (found.Exists(fault => fault is { IsConflict: false }))
             {
-                Tier.VerifyStore();
-                Tier.MarkDirectories();
-                List<CopyFault?> faults = [.. copies.TakeWhile(copy => copy.Start < endOffset).Select(FindFault)];
-
-                // After a damaged copy, later ones may be damaged too, or may conflict with its replacement.
-                if (faults.Exists(fault => fault is { IsConflict: false }))
-                {
-                    faults.AddRange(copies[faults.Count..].Select(FindFault));
-                }
-
-                return faults;
-            },
-            faults =>
-            {
-                // A new copy between conflicting ones would join two histories.
-                if (faults.Find(fault => fault is { IsConflict: true }) is { } conflict)
-                {
-                    Fail(conflict.Error);
-                    return;
-                }
-
-                foreach (var (copy, fault) in copies.Zip(faults))
-                {
-                    _ = fault is null ? owner.Damaged.Remove(copy.Segment.Id) : owner.Damaged.Add(copy.Segment.Id);
-                }
-
-                if (faults.Find(fault => fault is not null) is var (error, _))
-                {
-                    Fail(
-                        new TieredStorageException($"{error.Message}. This replica keeps its records, and uploads them again as the leader")
-                    );
-                    return;
-                }
-
-                next(copies[..faults.Count].Aggregate(view.LocalLogStartOffset, (end, copy) => copy.Start <= end ? copy.End : end));
+                found.AddRange(copies[found.Count..].Select(FindFault));
             }
-        );
+
+            return found;
+        });
+
+        // A new copy between conflicting ones would join two histories.
+        if (faults.Find(fault => fault is { IsConflict: true }) is { } conflict)
+        {
+            throw Fail(conflict.Error);
+        }
+
+        foreach (var (copy, fault) in copies.Zip(faults))
+        {
+            _ = fault is null ? owner.Damaged.Remove(copy.Segment.Id) : owner.Damaged.Add(copy.Segment.Id);
+        }
+
+        if (faults.Find(fault => fault is not null) is var (error, _))
+        {
+            throw Fail(
+                new TieredStorageException($"{error.Message}. This replica keeps its records, and uploads them again as the leader")
+            );
+        }
+
+        return copies[..faults.Count].Aggregate(view.LocalLogStartOffset, (end, copy) => copy.Start <= end ? copy.End : end);
 
         CopyFault? FindFault(RemoteRange copy) =>
             Tier.Objects.FindFault(

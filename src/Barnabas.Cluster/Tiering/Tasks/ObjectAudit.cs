@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Recovery;
@@ -24,11 +25,10 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
 
     protected override double MaxBackoffMs => base.MaxBackoffMs * SoonIntervals;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         if (!owner.IsLeader || owner.Loop.NowUs < _dueUs)
         {
-            EndRound();
             return;
         }
 
@@ -36,27 +36,26 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
         var before = owner.Segments!.All;
         var view = owner.Replica.View;
         var ranges = owner.GetRanges(view)!;
-        Run(TierWork.Audit, List, sizes => ReadMetadata(owner.Partition, after => Run(
-                    TierWork.Audit,
-                    () =>
-                    {
-                        List<string> unknown = [.. sizes.Keys.Except(before.Concat(after.All).SelectMany(Tier.Objects.GetKeys))];
-                        Abandoned.Update(view, unknown, sizes);
-                        ThrowIfLost(
-                            [.. ranges.Between(Math.Max(after.DeletedEnd, owner.Replica.View.LogStartOffset), view.LocalLogStartOffset)],
-                            sizes
-                        );
+        var sizes = await GetAsync(TierWork.Audit, List);
+        var after = await ReadMetadataAsync(owner.Partition);
+        UnknownCount = await GetAsync(TierWork.Audit, () =>
+        {
+            List<string> unknown = [.. sizes.Keys.Except(before.Concat(after.All).SelectMany(Tier.Objects.GetKeys))];
+            Abandoned.Update(view, unknown, sizes);
+            ThrowIfLost(
+                [.. ranges.Between(Math.Max(after.DeletedEnd, owner.Replica.View.LogStartOffset), view.LocalLogStartOffset)],
+                sizes
+            );
 
-                        // A lifecycle rule can apply to only some folders or sizes.
-                        if (after.All.MaxBy(segment => segment.SizeBytes) is { } largest)
-                        {
-                            Tier.Objects.VerifyPermanent(largest);
-                        }
+            // A lifecycle rule can apply to only some folders or sizes.
+            if (after.All.MaxBy(segment => segment.SizeBytes) is { } largest)
+            {
+                Tier.Objects.VerifyPermanent(largest);
+            }
 
-                        return unknown.Count;
-                    },
-                    OnCompared
-                )));
+            return unknown.Count;
+        });
+        _dueUs = owner.Loop.NowUs + (1000.0 * DailyIntervals * Tier.TaskIntervalMs);
     }
 
     // Runs on a worker. The check of the owner throws for a missing mount, which would look like an empty folder.
@@ -89,12 +88,5 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
                     + (lost.Count > 1 ? $". {lost.Count} segments are affected, and the last ends before offset {lost[^1].End}" : "")
             );
         }
-    }
-
-    private void OnCompared(int unknownCount)
-    {
-        UnknownCount = unknownCount;
-        _dueUs = owner.Loop.NowUs + (1000.0 * DailyIntervals * Tier.TaskIntervalMs);
-        EndRound();
     }
 }

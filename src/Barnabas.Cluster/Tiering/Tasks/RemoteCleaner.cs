@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log;
@@ -14,45 +15,34 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
 
     private readonly DeletionHold _hold = new(owner.Tier);
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         RemoteSegment[] segments = owner.IsLeader && Tier.HasValidSession() ? [.. FindUnneeded().Take(MaxSegmentsPerRound)] : [];
         if (segments.Length == 0 && owner.Replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) && owner.PreventsCompaction)
         {
-            Fail(
+            throw Fail(
                 new TieredStorageException(
                     "compaction waits for the deletion of the remote copies, because a Kafka controller has ended the tiering. "
                         + "With a Barnabas controller, enable tiering and disable it again"
                 )
             );
-            return;
         }
 
         if (segments.Length == 0)
         {
-            EndRound();
             return;
         }
 
-        SetState(segments, RemoteSegmentState.DeleteStarted, started =>
+        var started = await SetStateAsync(segments, RemoteSegmentState.DeleteStarted);
+        owner.Update(started);
+
+        // A read that is outdated, or that follows a loss of metadata, does not show whether a segment's period has passed.
+        var recorded = started.All.Where(segment => segment.State == RemoteSegmentState.DeleteStarted).Select(segment => segment.Id);
+        RemoteSegment[] due = [.. segments.IntersectBy(recorded.Except(ListHeld()), segment => segment.Id)];
+        if (due is not [])
         {
-            owner.Update(started);
-
-            // A read that is outdated, or that follows a loss of metadata, does not show whether a segment's period has passed.
-            var recorded = started.All.Where(segment => segment.State == RemoteSegmentState.DeleteStarted).Select(segment => segment.Id);
-            RemoteSegment[] due = [.. segments.IntersectBy(recorded.Except(ListHeld()), segment => segment.Id)];
-            if (due is [])
-            {
-                EndRound();
-                return;
-            }
-
-            FinishDeletion(due, finished =>
-            {
-                owner.Update(finished);
-                EndRound();
-            });
-        });
+            owner.Update(await FinishDeletionAsync(due));
+        }
     }
 
     // If this cluster is a copy, the original may need any segment that this leader has inherited, even an attempt that is unfinished here.

@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Log;
 
@@ -42,12 +43,11 @@ internal sealed class RemoteRetention(TieredReplica owner) : TieringTask(owner.L
         long CountBytes(in RemoteRange range) => range.IsWhole && range.End <= localStart ? range.Segment.SizeBytes : 0;
     }
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         var view = owner.Replica.View;
         if (!owner.IsLeader || !view.HasRemotePrefix)
         {
-            EndRound();
             return;
         }
 
@@ -60,11 +60,7 @@ internal sealed class RemoteRetention(TieredReplica owner) : TieringTask(owner.L
 
         if (ranges.GetCoveredEnd(start) is var end && end < view.LocalLogStartOffset)
         {
-            Fail(ranges.DescribeHole(end, view));
-        }
-        else
-        {
-            EndRound();
+            throw Fail(ranges.DescribeHole(end, view));
         }
     }
 }

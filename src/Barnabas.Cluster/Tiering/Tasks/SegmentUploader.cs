@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Segments;
@@ -28,23 +29,54 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
     // A truncation may have changed the bytes during the copy.
     private bool IsSourceCurrent => owner.IsLeader && _source == owner.LogVersion;
 
-    protected override void BeginRound()
+    protected override async Procedure RunRoundAsync()
     {
         _hasAbandoned = false;
-        if (_isCopied && IsSourceCurrent)
+
+        // An earlier round may have failed only to record the end.
+        if (!(_isCopied && IsSourceCurrent))
         {
-            RecordEnd();
-            return;
+            (Current, _isCopied) = (null, false);
+            if (await PrepareAsync() is not var (upload, catalog) || !IsSourceCurrent)
+            {
+                return;
+            }
+
+            await CopyAsync(upload, catalog, await RecordStartAsync(upload));
+            _isCopied = IsSourceCurrent;
+            if (!_isCopied)
+            {
+                Abandon();
+                return;
+            }
         }
 
-        Current = null;
-        _isCopied = false;
+        var segments = await SetStateAsync([Current!], RemoteSegmentState.CopyFinished);
+        Tier.Count(owner.Partition, TierOperation.Copy, Current!.SizeBytes, null);
+        (Current, _isCopied) = (null, false);
+        owner.Update(segments);
+    }
+
+    protected override void OnFailed(Exception error)
+    {
+        // After the copy, a failed write may still record its end, and a follower may then rely on it.
+        if (!_isCopied)
+        {
+            Abandon();
+        }
+
+        Tier.Count(owner.Partition, TierOperation.Copy, 0, error);
+        base.OnFailed(error);
+    }
+
+    // Returns null if no segment is due.
+    private async Procedure<(SegmentUpload Upload, SegmentCatalog Catalog)?> PrepareAsync()
+    {
         var replica = owner.Replica;
         var view = replica.View;
         if (!owner.IsLeader || owner.IsRebuilding || replica.State.Config.Tiering is not { IsCopyDisabled: false } config)
         {
-            EndRound();
-            return;
+            return null;
         }
 
         // Records above the recovery point may be only in the journal or the page cache, and have no producer snapshot yet.
@@ -52,8 +84,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         var offset = ranges.GetCoveredEnd(view.LocalLogStartOffset);
         if (SegmentUpload.FindSealedEnd(view, offset) > Math.Min(view.LastStableOffset, replica.Log.RecoveryPoint))
         {
-            EndRound();
-            return;
+            return null;
         }
 
         _source = owner.LogVersion;
@@ -65,44 +96,26 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             .Reverse()
             .TakeWhile(copy => copy.Segment.Series != series);
         List<Uuid> damaged = [];
-        Run(
-            TierWork.Upload,
-            () =>
-            {
-                if (!SegmentUpload.IsDue(view, offset, config, Tier.GetTrustedTimeMs()))
-                {
-                    return null;
-                }
-
-                // This also keeps an outage from filling the metadata with attempts.
-                Tier.VerifyStore();
-                Tier.MarkDirectories();
-                damaged = VerifyInherited(inherited);
-                Tier.Workers.RenewDeadline(view.ListSealedSegments().First(segment => segment.EndOffset > offset).SizeBytes);
-
-                // A restore would omit a segment whose series is not in the stored catalog.
-                return catalog is not null && damaged is []
-                    ? SegmentUpload.Prepare(replica.Log, view, offset, Tier.Objects.ChunkMemory.BlockBytes)
-                    : null;
-            },
-            upload =>
-            {
-                owner.Damaged.UnionWith(damaged);
-                RecordStart(upload, catalog!);
-            }
-        );
-    }
-
-    protected override void Fail(Exception error)
-    {
-        // After the copy, a failed write may still record its end, and a follower may then rely on it.
-        if (!_isCopied)
+        var upload = await GetAsync(TierWork.Upload, () =>
         {
-            Abandon();
-        }
+            if (!SegmentUpload.IsDue(view, offset, config, Tier.GetTrustedTimeMs()))
+            {
+                return null;
+            }
 
-        Tier.Count(owner.Partition, TierOperation.Copy, 0, error);
-        base.Fail(error);
+            // This also keeps an outage from filling the metadata with attempts.
+            Tier.VerifyStore();
+            Tier.MarkDirectories();
+            damaged = VerifyInherited(inherited);
+            Tier.Workers.RenewDeadline(view.ListSealedSegments().First(segment => segment.EndOffset > offset).SizeBytes);
+
+            // A restore would omit a segment whose series is not in the stored catalog.
+            return catalog is not null && damaged is []
+                ? SegmentUpload.Prepare(replica.Log, view, offset, Tier.Objects.ChunkMemory.BlockBytes)
+                : null;
+        });
+        owner.Damaged.UnionWith(damaged);
+        return upload is null ? null : (upload, catalog!);
     }
 
     // Runs on a worker. A series must not continue another history, so this compares the earlier copies, from the last back to one that
@@ -128,14 +141,9 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         return conflict is null ? damaged : throw conflict;
     }
 
-    private void RecordStart(SegmentUpload? upload, SegmentCatalog catalog)
+    // Returns the replay of the metadata that lists the attempt.
+    private async Procedure<object> RecordStartAsync(SegmentUpload upload)
     {
-        if (upload is null || !IsSourceCurrent)
-        {
-            EndRound();
-            return;
-        }
-
         Current = new RemoteSegment(
             owner.Partition,
             new Uuid(owner.Catalog.Series!.Value, Tier.CreateRandomId().Low),
@@ -148,30 +156,33 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             MaxTimestampMs = upload.MaxTimestampMs,
             HasAborts = upload.Indexes[(int)RemoteIndexKind.Transaction].Length > 0,
         };
-        Tier.Metadata.Write([Current], Then(() => ReadMetadata(owner.Partition, segments => StartCopy(upload, catalog, segments))));
-    }
-
-    private void StartCopy(SegmentUpload upload, SegmentCatalog catalog, RemoteSegments segments)
-    {
-        var (segment, nowMs) = (Current!, owner.Loop.NowWallMs);
+        await CallAsync(done => Tier.Metadata.Write([Current], done));
+        var segments = await ReadMetadataAsync(owner.Partition);
         owner.Update(segments);
 
         // The absence of the segment from a later read proves its deletion only if it is listed now.
-        if (segments.FindState(segment) is null)
-        {
-            Fail(new TieredStorageException($"{TopicNames.RemoteLogMetadata} does not list the upload at offset {segment.StartOffset}"));
-            return;
-        }
+        return segments.FindState(Current) is not null
+            ? segments.Replay!
+            : throw Fail(
+                new TieredStorageException($"{TopicNames.RemoteLogMetadata} does not list the upload at offset {Current.StartOffset}")
+            );
+    }
 
-        Tier.Workers.Run(
-            TierWork.Upload,
-            segment.SizeBytes,
-            () => Copy(segment, upload, catalog, nowMs),
-            error =>
-            {
-                Tier.WatchAttempt(segment, segments.Replay!);
-                Then(OnCopied)(error);
-            }
+    private Procedure CopyAsync(SegmentUpload upload, SegmentCatalog catalog, object replay)
+    {
+        var (segment, nowMs) = (Current!, owner.Loop.NowWallMs);
+        return CallAsync(done =>
+            Tier.Workers.Run(
+                TierWork.Upload,
+                segment.SizeBytes,
+                () => Copy(segment, upload, catalog, nowMs),
+                error =>
+                {
+                    // The attempt must be watched even if this task has stopped.
+                    Tier.WatchAttempt(segment, replay);
+                    done(error);
+                }
+            )
         );
     }
 
@@ -198,28 +209,6 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             }
         }
     }
-
-    private void OnCopied()
-    {
-        _isCopied = IsSourceCurrent;
-        if (_isCopied)
-        {
-            RecordEnd();
-            return;
-        }
-
-        Abandon();
-        EndRound();
-    }
-
-    private void RecordEnd() => SetState([Current!], RemoteSegmentState.CopyFinished, segments =>
-        {
-            Tier.Count(owner.Partition, TierOperation.Copy, Current!.SizeBytes, null);
-            Current = null;
-            _isCopied = false;
-            owner.Update(segments);
-            EndRound();
-        });
 
     private void Abandon()
     {

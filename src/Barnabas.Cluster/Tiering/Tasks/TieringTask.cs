@@ -18,60 +18,41 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
     private const long InitialBackoffMs = 200,
         QuietUs = 20_000_000;
 
-    private LoopTimer? _retry;
     private int _failures;
     private long _firstAttemptUs;
-    private bool _isRunning,
-        _isReported,
-        _isRequested,
-        _isStopped;
+    private bool _isReported;
 
     /// <summary>Why the last round has failed, or null. Any thread may read it.</summary>
     public string? Error { get; private set; }
 
     protected TieringDependencies Tier => tier;
 
+    protected ProcedureSteps Steps => field ??= new(loop, Post);
+
     protected virtual double MaxBackoffMs => tier.TaskIntervalMs;
 
-    /// <summary>Starts a round, now or after the current round or backoff.</summary>
-    public void Request()
-    {
-        loop.CheckOwned();
-        _isRequested = _isRunning;
-        if (!_isRunning && !_isStopped && _retry is not { IsSet: true })
-        {
-            _isRunning = true;
-            _firstAttemptUs = _failures == 0 ? loop.NowUs : _firstAttemptUs;
-            BeginRound();
-        }
-    }
+    private RepeatedProcedure Rounds => field ??= new(loop, TryRoundAsync);
 
-    /// <summary>Ends the activity for good. The results of pending steps are ignored.</summary>
+    /// <summary>Starts a round, now or after the current round or backoff.</summary>
+    public void Request() => Rounds.Request();
+
+    /// <summary>Ends the activity for good. A round that waits never resumes.</summary>
     public virtual void Stop()
     {
-        _isStopped = true;
-        _retry?.Cancel();
+        Rounds.Stop();
         ClearError();
     }
 
-    /// <summary>Runs the first step. The last step calls <see cref="EndRound"/> or <see cref="Fail"/>.</summary>
-    protected abstract void BeginRound();
+    /// <summary>Returns the exception that ends a round, which is then retried. Any other exception reaches the loop.</summary>
+    protected static Exception Fail(Exception error) => new RoundFailedException(error);
 
-    protected void EndRound()
-    {
-        _isRunning = false;
-        ClearError();
-        if (_isRequested)
-        {
-            Request();
-        }
-    }
+    /// <summary>Does what the current state requires.</summary>
+    protected abstract Procedure RunRoundAsync();
 
-    protected virtual void Fail(Exception error)
+    /// <summary>Records why a round has failed.</summary>
+    protected virtual void OnFailed(Exception error)
     {
-        _isRunning = false;
         Error = error.Message;
-        (_retry ??= new LoopTimer(loop, Request)).Set(new RetryBackoff(InitialBackoffMs, MaxBackoffMs).GetDelayMs(_failures));
         if (++_failures > QuietFailures || loop.NowUs - _firstAttemptUs > QuietUs)
         {
             _isReported = true;
@@ -79,77 +60,99 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
         }
     }
 
-    /// <summary>Returns a callback for any thread, which continues the round on the loop or fails it.</summary>
-    protected Action<Exception?> Then(Action next) =>
-        error =>
-            loop.Post(
-                new ActionTask(() =>
+    /// <summary>Runs an action in a later task of the loop, unless the activity has stopped. Thread-safe.</summary>
+    protected void Post(Action action) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                if (!Rounds.IsStopped)
                 {
-                    if (_isStopped)
-                    {
-                        return;
-                    }
+                    action();
+                }
+            })
+        );
 
-                    if (error is null)
-                    {
-                        next();
-                    }
-                    else
-                    {
-                        Fail(error);
-                    }
-                })
-            );
-
-    protected void Run<T>(TierWork kind, Func<T> work, Action<T> next)
+    /// <summary>Starts an operation that passes its error or null to a callback on any thread. An error fails the round.</summary>
+    protected async Procedure CallAsync(Action<Action<Exception?>> start)
     {
-        T result = default!;
-        tier.Workers.Run(kind, 0, () => result = work(), Then(() => next(result)));
+        if (await Steps.FromCallback(start) is { } error)
+        {
+            throw Fail(error);
+        }
     }
 
-    protected void ReadMetadata(RemotePartition partition, Action<RemoteSegments> next) =>
-        tier.Metadata.Read(partition, (segments, error) => Then(() => next(segments))(error));
+    /// <summary>Runs blocking work on a worker. Its exception fails the round.</summary>
+    protected Procedure RunAsync(TierWork kind, Action work) => CallAsync(done => tier.Workers.Run(kind, 0, work, done));
+
+    /// <inheritdoc cref="RunAsync"/>
+    protected async Procedure<T> GetAsync<T>(TierWork kind, Func<T> work)
+    {
+        T result = default!;
+        await RunAsync(kind, () => result = work());
+        return result;
+    }
+
+    protected async Procedure<RemoteSegments> ReadMetadataAsync(RemotePartition partition)
+    {
+        var (segments, error) = await TryReadMetadataAsync(partition);
+        return error is null ? segments : throw Fail(error);
+    }
+
+    protected Procedure<(RemoteSegments Segments, Exception? Error)> TryReadMetadataAsync(RemotePartition partition) =>
+        Steps.FromCallback<(RemoteSegments, Exception?)>(done =>
+            tier.Metadata.Read(partition, (segments, error) => done((segments, error)))
+        );
 
     /// <summary>Commits a new state for those segments of one partition that do not have it yet, and reads the result.</summary>
-    protected void SetState(IReadOnlyList<RemoteSegment> segments, RemoteSegmentState state, Action<RemoteSegments> next)
+    protected async Procedure<RemoteSegments> SetStateAsync(IReadOnlyList<RemoteSegment> segments, RemoteSegmentState state)
     {
-        var read = Then(() => ReadMetadata(segments[0].Partition, next));
         RemoteSegment[] changed = [.. segments.Where(segment => segment.State < state).Select(segment => segment with { State = state })];
-        if (changed.Length == 0)
-        {
-            read(null);
-        }
-        else
-        {
-            tier.Metadata.Write(changed, read);
-        }
+        await (changed.Length == 0 ? Steps.YieldAsync() : CallAsync(done => tier.Metadata.Write(changed, done)));
+        return await ReadMetadataAsync(segments[0].Partition);
     }
 
     /// <summary>Deletes the objects of segments whose deletion has started, and records that.</summary>
-    protected void FinishDeletion(IReadOnlyList<RemoteSegment> segments, Action<RemoteSegments> next) =>
-        tier.Workers.Run(
-            TierWork.Maintenance,
-            0,
-            () =>
-            {
-                // In an unmounted directory, every deletion would appear to succeed.
-                tier.VerifyStore();
-                foreach (var segment in segments)
-                {
-                    tier.Objects.Delete(segment);
-                    tier.Count(segment.Partition, TierOperation.Delete, 0, null);
-                }
-            },
-            error =>
+    protected async Procedure<RemoteSegments> FinishDeletionAsync(IReadOnlyList<RemoteSegment> segments)
+    {
+        await CallAsync(done => tier.Workers.Run(TierWork.Maintenance, 0, Delete, error =>
             {
                 if (error is not null)
                 {
                     tier.Count(segments[0].Partition, TierOperation.Delete, 0, error);
                 }
 
-                Then(() => SetState(segments, RemoteSegmentState.DeleteFinished, next))(error);
+                done(error);
+            }));
+        return await SetStateAsync(segments, RemoteSegmentState.DeleteFinished);
+
+        void Delete()
+        {
+            // In an unmounted directory, every deletion would appear to succeed.
+            tier.VerifyStore();
+            foreach (var segment in segments)
+            {
+                tier.Objects.Delete(segment);
+                tier.Count(segment.Partition, TierOperation.Delete, 0, null);
             }
-        );
+        }
+    }
+
+    private async Procedure<long?> TryRoundAsync()
+    {
+        _firstAttemptUs = _failures == 0 ? loop.NowUs : _firstAttemptUs;
+        try
+        {
+            await RunRoundAsync();
+            ClearError();
+            return null;
+        }
+        catch (RoundFailedException e)
+        {
+            var earlierFailures = _failures;
+            OnFailed(e.InnerException!);
+            return new RetryBackoff(InitialBackoffMs, MaxBackoffMs).GetDelayMs(earlierFailures);
+        }
+    }
 
     private void ClearError()
     {
@@ -162,4 +165,6 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
         _failures = 0;
         Error = null;
     }
+
+    private sealed class RoundFailedException(Exception cause) : Exception(cause.Message, cause);
 }

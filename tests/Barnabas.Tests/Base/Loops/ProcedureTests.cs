@@ -136,6 +136,7 @@ public sealed class ProcedureTests
         Run(() => _callbacks[0](0));
         Assert.Equal(2, _callbacks.Count);
         Run(() => _callbacks[1](1));
+        Run(rounds.Request);
         Assert.Equal(2, _callbacks.Count);
         _host.Advance(1_000);
         Assert.Equal(3, _callbacks.Count);
@@ -144,6 +145,19 @@ public sealed class ProcedureTests
         Run(() => _callbacks[2](1));
         Run(rounds.Request);
         _host.Advance(2_000);
+        Assert.Equal(3, _callbacks.Count);
+    }
+
+    [Fact]
+    public void Expedited_round_skips_the_delay()
+    {
+        var rounds = new RepeatedProcedure(_loop, async () => await StepAsync());
+        Run(rounds.Expedite);
+        Run(rounds.Expedite);
+        Run(() => _callbacks[0](1_000));
+        Run(() => _callbacks[1](1_000));
+        Assert.Equal(2, _callbacks.Count);
+        Run(rounds.Expedite);
         Assert.Equal(3, _callbacks.Count);
     }
 

@@ -221,7 +221,7 @@ public sealed class MoveEndTests : IDisposable
         FailPromotion();
         _fixture.Respond();
         _fixture.Advance(1);
-        Assert.True(move.HasFrozen);
+        Assert.Equal(MoveStage.Frozen, move.LastActiveStage);
         Assert.Equal((true, false), (_fixture.A.IsOnline, _fixture.B.IsOnline));
         Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
         Assert.Equal(ErrorCode.None, _fixture.Append());
@@ -242,7 +242,7 @@ public sealed class MoveEndTests : IDisposable
 
         _fixture.Respond();
         _fixture.Advance(1);
-        Assert.True(move.HasFrozen);
+        Assert.Equal(MoveStage.Frozen, move.LastActiveStage);
         Assert.Same((isAborted ? _fixture.A : _fixture.B).Health, _fixture.Find()!.Shard.Health);
         AppendBatches();
         Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 17));
@@ -281,7 +281,7 @@ public sealed class MoveEndTests : IDisposable
         _fixture.Advance(1);
         Assert.Same(other, _fixture.Find()!.Failure);
         Assert.Empty(_fixture.ListDirectory("b"));
-        Assert.False(move.HasFrozen);
+        Assert.NotEqual(MoveStage.Frozen, move.LastActiveStage);
     }
 
     [Fact]
