@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Handlers.Producing;
@@ -15,21 +14,17 @@ internal readonly record struct ProduceTarget(long ConnectionId, Uuid TopicId, s
 /// The idempotent batches that producers are about to retry, which the later batches of the same connection must not overtake. Thread-safe;
 /// only errors, and the batches of a producer that a log does not know, take its lock.
 /// </summary>
-internal sealed class FailedBatches(IClock clock)
+internal sealed class FailedBatches
 {
     /// <summary>The number of remembered producers and partitions. When it is reached, the oldest half is forgotten.</summary>
     internal const int MaxRemembered = 20_000;
 
-    /// <summary>
-    /// Exceeds the time that a request usually waits in its connection. It also limits the delay of a producer whose retry has gone to
-    /// another leader, and whose topic is then recreated here.
-    /// </summary>
-    internal const long RetentionUs = 20_000_000;
-
     private const int MaxTopicNameLength = 249;
 
     private readonly Lock _lock = new();
-    private Dictionary<Key, Failure> _newer = [],
+
+    // The base sequence of the failed batch.
+    private Dictionary<Key, int> _newer = [],
         _older = [];
 
     /// <summary>Records the error of a batch, if producers retry it.</summary>
@@ -45,54 +40,57 @@ internal sealed class FailedBatches(IClock clock)
             return;
         }
 
-        var key = new Key(target.TopicId == default ? target : target with { TopicName = null }, batch.ProducerId, batch.ProducerEpoch);
         lock (_lock)
         {
-            if (FindPredecessor(target, batch))
-            {
-                return;
-            }
-
-            if (_newer.Count == MaxRemembered / 2)
-            {
-                (_older, _newer) = (_newer, []);
-            }
-
-            _newer[key] = new Failure(batch.BaseSequence, clock.MonotonicUs + RetentionUs);
+            Set(target, batch, TakeLowest(target, batch));
         }
     }
 
-    /// <summary>Returns false if a batch follows one that has failed. The retry of that one ends the wait.</summary>
+    /// <summary>
+    /// Returns false if a batch follows one that has failed. It then counts as the failed one, so that an outdated entry costs one retry.
+    /// Call it in the order of the batches.
+    /// </summary>
     public bool TryAdmit(in ProduceTarget target, in RecordBatchHeader batch)
     {
         lock (_lock)
         {
-            return !FindPredecessor(target, batch);
+            var follows = TakeLowest(target, batch) < batch.BaseSequence;
+            if (follows)
+            {
+                Set(target, batch, batch.BaseSequence);
+            }
+
+            return !follows;
         }
     }
 
-    // Removes the entries that do not precede the batch. A batch that has arrived before its topic is known only by that topic's name.
-    private bool FindPredecessor(in ProduceTarget target, in RecordBatchHeader batch)
+    private void Set(in ProduceTarget target, in RecordBatchHeader batch, int sequence)
     {
+        if (_newer.Count == MaxRemembered / 2)
+        {
+            (_older, _newer) = (_newer, []);
+        }
+
+        _newer[new(target.TopicId == default ? target : target with { TopicName = null }, batch.ProducerId, batch.ProducerEpoch)] =
+            sequence;
+    }
+
+    // Removes the producer's entries, and returns the lowest of their sequences and the batch's. A batch that has arrived before its topic
+    // is known only by that topic's name.
+    private int TakeLowest(in ProduceTarget target, in RecordBatchHeader batch)
+    {
+        var sequence = batch.BaseSequence;
         foreach (var alias in (ReadOnlySpan<ProduceTarget>)[target with { TopicName = null }, target with { TopicId = default }])
         {
             var key = new Key(alias, batch.ProducerId, batch.ProducerEpoch);
-            if (_newer.TryGetValue(key, out var failure) || _older.TryGetValue(key, out failure))
+            if (_newer.Remove(key, out var failed) || _older.Remove(key, out failed))
             {
-                if (failure.Sequence < batch.BaseSequence && clock.MonotonicUs < failure.ExpiresUs)
-                {
-                    return true;
-                }
-
-                _newer.Remove(key);
-                _older.Remove(key);
+                sequence = Math.Min(sequence, failed);
             }
         }
 
-        return false;
+        return sequence;
     }
 
     private readonly record struct Key(ProduceTarget Target, long ProducerId, short ProducerEpoch);
-
-    private readonly record struct Failure(int Sequence, long ExpiresUs);
 }

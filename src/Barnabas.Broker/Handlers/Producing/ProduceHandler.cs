@@ -38,7 +38,7 @@ internal sealed class ProduceHandler(
     BrokerTraffic? traffic = null
 ) : IRequestHandler
 {
-    private readonly WorkPool<ProduceOperation> _pool = CreatePool(partitions, new FailedBatches(clock), traffic);
+    private readonly WorkPool<ProduceOperation> _pool = CreatePool(partitions, new FailedBatches(), traffic);
     private readonly AppendValidator _validator = new(clock, validatesCompressedRecords);
     private uint _nextBackgroundLoop;
 

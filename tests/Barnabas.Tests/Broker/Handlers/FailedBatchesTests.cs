@@ -1,8 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Protocol.Records;
-using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
@@ -10,10 +8,7 @@ namespace Barnabas.Tests.Broker.Handlers;
 public sealed class FailedBatchesTests
 {
     private static readonly ProduceTarget Target = new(1, new Uuid(1, 1), "t", 0);
-    private readonly PumpHost _clock = new();
-    private readonly FailedBatches _failed;
-
-    public FailedBatchesTests() => _failed = new FailedBatches(_clock);
+    private readonly FailedBatches _failed = new();
 
     [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, true)]
     public void Failure_holds_back_only_later_batches_of_its_connection_partition_and_epoch_until_its_retry(bool hasId, bool hasName)
@@ -38,13 +33,24 @@ public sealed class FailedBatchesTests
     }
 
     [Fact]
-    public void Failure_expires_although_later_batches_keep_failing()
+    public void Outdated_failure_costs_one_retry_of_the_whole_pipeline()
     {
         _failed.Add(Target, Header(0), ErrorCode.NotLeaderOrFollower);
-        _clock.Advance((FailedBatches.RetentionUs / 1000) - 1);
-        _failed.Add(Target, Header(1), ErrorCode.NotEnoughReplicas);
-        _clock.Advance(1);
-        Assert.True(_failed.TryAdmit(Target, Header(2)));
+        foreach (var sequence in (int[])[29, 30, 31])
+        {
+            Assert.False(_failed.TryAdmit(Target, Header(sequence)));
+            _failed.Add(Target, Header(sequence), ErrorCode.NotEnoughReplicas);
+        }
+
+        Assert.True(_failed.TryAdmit(Target, Header(29)));
+    }
+
+    [Fact]
+    public void Early_rejection_of_a_later_batch_does_not_admit_the_one_before_it()
+    {
+        _failed.Add(Target, Header(0), ErrorCode.KafkaStorageError);
+        _failed.Add(Target, Header(2), ErrorCode.KafkaStorageError);
+        Assert.False(_failed.TryAdmit(Target, Header(1)));
     }
 
     [Fact]
