@@ -115,19 +115,26 @@ public sealed class CompactionJob : IDisposable
         }
 
         _isDisposed = true;
-        _map.Dispose();
-        _body.Dispose();
-        _output.Dispose();
-        _cleaner?.Dispose();
-        foreach (var segment in _sources)
+        try
         {
-            segment.Lease.Release();
-        }
+            _map.Dispose();
+            _body.Dispose();
+            _output.Dispose();
+            _cleaner?.Dispose();
+            foreach (var segment in _sources)
+            {
+                segment.Lease.Release();
+            }
 
-        _writer?.Abandon();
-        if (Cleaned is { } unused)
+            _writer?.Abandon();
+            if (Cleaned is { } unused)
+            {
+                CleanedWriter.Discard(_input.Disk, unused.New);
+            }
+        }
+        finally
         {
-            CleanedWriter.Discard(_input.Disk, unused.New);
+            _input.OnEnded();
         }
     }
 
@@ -288,4 +295,7 @@ internal sealed record CompactionInput
     public required LiveProducers Producers { get; init; }
 
     public required int Generation { get; init; }
+
+    /// <summary>Called on the thread of the job, once it no longer changes files.</summary>
+    public required Action OnEnded { get; init; }
 }

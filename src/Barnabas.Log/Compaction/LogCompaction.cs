@@ -15,6 +15,9 @@ public sealed class LogCompaction
     private SwapJob? _swap;
     private int _truncations;
 
+    // A job can outlast a replica that a rewind replaces, and a second job would overwrite its files. The job's thread clears this.
+    private volatile bool _hasJob;
+
     internal LogCompaction(PartitionLog log, SegmentWriter writer, FlushBacklog backlog, LoadedLog loaded)
     {
         _log = log;
@@ -35,15 +38,16 @@ public sealed class LogCompaction
 
     /// <summary>
     /// Creates a job for the flushed part of the plan. Unflushed segments are excluded, because their pending flush would overwrite the new
-    /// segment's files. Returns null if no dirty segment is flushed, a planned segment is no longer in the log, or the log has failed. Run
-    /// the job on a background thread, call <see cref="Swap"/> after each cleaned group, then call <see cref="Complete"/>.
+    /// segment's files. Returns null if no dirty segment is flushed, a planned segment is no longer in the log, the log has failed, or an
+    /// earlier job is not disposed. Run the job on a background thread, call <see cref="Swap"/> after each cleaned group, then call
+    /// <see cref="Complete"/>.
     /// </summary>
     public CompactionJob? Begin(CompactionPlan plan, CompactionOptions options)
     {
         var sources = plan.View.Segments.AsSpan(0, plan.View.FindSegmentIndex(plan.FirstUncleanableOffset));
 
         // The swap syncs the segments with the markers that the job has seen, so those must not be cached.
-        if (IsPaused || _log.IsFailed || _log.HasCachedBytes || _log.Missing is not null || _writer.IndexOf(sources) < 0)
+        if (_hasJob || IsPaused || _log.IsFailed || _log.HasCachedBytes || _log.Missing is not null || _writer.IndexOf(sources) < 0)
         {
             return null;
         }
@@ -64,7 +68,7 @@ public sealed class LogCompaction
             segment.Lease.Retain();
         }
 
-        return new CompactionJob(
+        var job = new CompactionJob(
             new CompactionInput
             {
                 Disk = _disk,
@@ -72,8 +76,11 @@ public sealed class LogCompaction
                 Options = options,
                 Producers = new LiveProducers(_log.Producers),
                 Generation = _truncations,
+                OnEnded = () => _hasJob = false,
             }
         );
+        _hasJob = true;
+        return job;
     }
 
     /// <summary>

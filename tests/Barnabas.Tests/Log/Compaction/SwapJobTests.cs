@@ -93,6 +93,20 @@ public sealed class SwapJobTests
     }
 
     [Fact]
+    public void Second_job_does_not_begin_while_the_first_has_files()
+    {
+        using var log = new CompactedLog();
+        CompactionFaultTests.Fill(log);
+        using (var job = log.Begin())
+        {
+            Assert.Equal(CompactionStep.Cleaned, CompactionFaultTests.Step(job));
+            Assert.Null(log.TryBegin());
+        }
+
+        Assert.True(log.Clean());
+    }
+
+    [Fact]
     public void Abandoned_log_stays_closed_when_its_compaction_finishes()
     {
         using var log = new CompactedLog();
