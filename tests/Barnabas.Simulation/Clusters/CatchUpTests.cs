@@ -1,4 +1,8 @@
+using Barnabas.Base.Loops;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Schedules;
 
 namespace Barnabas.Simulation.Clusters;
 
@@ -41,5 +45,35 @@ public sealed class CatchUpTests
         }
 
         long GetEnd() => follower.Node!.Find(world.TopicId, 0)?.View.LogEndOffset ?? 0;
+    }
+
+    [Fact]
+    public void Follower_fetches_without_a_wait_after_it_has_restarted_its_log()
+    {
+        var world = new WholeClusterWorld(0, cutsPowerOfAll: false, ClusterKind.DedicatedControllers);
+        world.Bootstrap();
+        world.CreateTopic("idle", world.Size);
+        world.CreateTopic("trimmed", 1);
+        world.RunFor(1_000);
+        var leader = world.GetReplicas(0, "trimmed").Single(replica => replica.State.IsLeader);
+        var follower = world.Hosts[leader.State.LeaderId % world.Size];
+        follower.Stop(StopKind.Clean);
+        var batch = TextRecord.Encode([new("k", "1"), new("k", "2")], new BatchOptions(), world.Clock.WallMs);
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 5_000,
+            TopicData = [new() { TopicId = leader.TopicId, PartitionData = [new() { Records = batch }] }],
+        };
+        for (var i = 0; i < 2; i++)
+        {
+            world.SendAndWait<ProduceResponse>(request, reply => reply.Responses[0].PartitionResponses[0].ErrorCode, leader.State.LeaderId);
+        }
+
+        leader.Shard.Loop.Post(new ActionTask(() => leader.DeleteRecords(2)));
+        follower.Start();
+        world.RunUntil(() => follower.Node!.Find(leader.TopicId, 0)?.View.LogStartOffset == 2, "the follower restarts its log");
+        world.RunFor(100);
+        Assert.Equal(4, follower.Node!.Find(leader.TopicId, 0)!.View.LogEndOffset);
     }
 }

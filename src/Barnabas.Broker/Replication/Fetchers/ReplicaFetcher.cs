@@ -402,6 +402,12 @@ internal sealed class ReplicaFetcher
         }
         else
         {
+            // By the end of the pending fetch, a short retention could have deleted the new log start offset too.
+            if (followed is { Task.ResetsLog: true, IsBusy: false })
+            {
+                InterruptFetch();
+            }
+
             FetchNext();
         }
     }
