@@ -101,7 +101,7 @@ internal abstract class ClusterClient
         void SendBatch()
         {
             // A real client sends a pipeline on one open connection.
-            if (results.Exists(result => result is { Error: null }))
+            if (results.Exists(result => result is { Error: null }) || (results.Count > 0 && !_connections[leader - 1].IsOpen))
             {
                 isSending = false;
                 CompleteIfDone();

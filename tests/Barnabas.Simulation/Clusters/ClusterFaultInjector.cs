@@ -185,6 +185,7 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     {
         EndShortages();
         var last = hosts[Random.Next(world.Size)];
+        var topicCount = CountTopics();
         foreach (var other in hosts[..world.Size].Where(other => other != last))
         {
             if (Random.Chance(0.7))
@@ -200,11 +201,14 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
 
         world.Faults.Add(LastIsrMemberLost);
 
-        // A topic that a failback has just recreated may never have had another ISR member. Only an unclean election would recover it.
-        InjectPowerLoss(last, mayLoseDisk: !world.Checker.IsTopicTruncated);
+        // A new topic, or one that a failback has just recreated, may never have had another ISR member. Only an unclean election would
+        // recover it.
+        InjectPowerLoss(last, mayLoseDisk: !world.Checker.IsTopicTruncated && CountTopics() == topicCount);
         last.Start();
         world.RunUntil(() => last.Node!.IsOpen, $"node {last.Id} restarts");
         RunForRandomTime(1000);
+
+        int? CountTopics() => hosts.Max(host => host.Node?.Image.Topics.Count);
     }
 
     // A crash without data loss is tolerable at any time, even on all nodes.

@@ -193,6 +193,7 @@ internal sealed class FeatureSite
         Cluster.IsWriting = false;
         Cluster.FaultedTopic = WholeClusterWorld.Topic;
         Cluster.RunUntil(() => IsIdle && Cluster.AreInSync() && Cluster.AreEqual(), "the producers finish");
+        Cluster.RunUntil(() => _producers.All(producer => producer.HasAllMarkers) && Cluster.AreEqual(), "the markers are written");
         Array.ForEach(_producers, producer => producer.VerifyOutcomes());
     }
 

@@ -23,6 +23,11 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
     /// <inheritdoc/>
     protected override (string Name, Uuid Id) Topic => (_topic, site.GetTopicId(_topic));
 
+    /// <summary>
+    /// Whether each ended transaction has its marker. If its records were deleted, the last stable offset does not show that.
+    /// </summary>
+    public bool HasAllMarkers => _outcomes.TrueForAll(each => each.Batch.IsCommitted is not null);
+
     private PartitionLedger Ledger => site.Logs.Get(_topic, Partition);
 
     /// <summary>Verifies that the markers match the outcomes that the coordinator has confirmed.</summary>
