@@ -35,6 +35,9 @@ public sealed class DataCheck(string path)
     /// <summary>The number of logs checked.</summary>
     public int LogCount { get; private set; }
 
+    /// <summary>Why a data directory was not checked for missing replicas, or null.</summary>
+    public string? Limitation { get; private set; }
+
     /// <summary>Called with each log's directory before the log is read.</summary>
     public Action<string> OnLogStarted { get; init; } = _ => { };
 
@@ -128,6 +131,7 @@ public sealed class DataCheck(string path)
         }
 
         var forecast = new ReplicaForecast(directory, _image);
+        Limitation = root == _path ? forecast.Limitation : null;
         foreach (var problem in forecast.FindAbsent().Where(problem => isSelected(problem.Path)))
         {
             yield return problem;

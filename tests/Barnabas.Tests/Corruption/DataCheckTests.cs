@@ -115,8 +115,18 @@ public sealed class DataCheckTests : IDisposable
     {
         _opened = new OpenedDirectory(Clean);
         Directory.Delete(_opened.At(Rolling), recursive: true);
-        Assert.Equal([new(_opened.At(Rolling), "the partition's directory is missing", "creates an empty log")], Check(""));
+        Assert.Equal([new(_opened.At(Rolling), "the partition's log is missing", "creates an empty log")], Check(""));
         Assert.Empty(Check("rolling-4-1"));
+    }
+
+    [Fact]
+    public void Directory_without_metadata_is_not_declared_complete()
+    {
+        _opened = new OpenedDirectory(Clean);
+        Directory.Delete(_opened.At(Metadata), recursive: true);
+        var check = new DataCheck(_opened.At(""));
+        Assert.Empty(check.Run(default));
+        Assert.StartsWith("it has no metadata log", check.Limitation);
     }
 
     [Fact]

@@ -75,6 +75,11 @@ internal static class LogCommands
                     }
 
                     logs += check.LogCount;
+                    if (check.Limitation is { } limitation)
+                    {
+                        progress.Clear();
+                        Console.Error.WriteLine($"{path} was not checked for missing replicas, because {limitation}");
+                    }
                 }
 
                 progress.Clear();

@@ -29,7 +29,9 @@ internal static class StartupReports
             : epoch;
     }
 
-    /// <summary>Returns the assignments that keep removed and restored replicas from being elected, and that the image still lacks.</summary>
+    /// <summary>
+    /// Returns the assignments that keep removed and restored replicas from being elected, and that the image still lacks.
+    /// </summary>
     public static List<ReplicaAssignment> FindPending(
         int nodeId,
         NodeDirectories directories,
@@ -48,5 +50,5 @@ internal static class StartupReports
         int nodeId,
         NodeDirectories directories,
         MetadataImage image
-    ) => new ReplicaInspector(nodeId, directories.Logs, directories.Offline.Count > 0).InspectListed(image);
+    ) => new ReplicaInspector(nodeId, directories.Logs, directories.Offline.Count > 0).InspectListed(image, minReplicas: 2);
 }

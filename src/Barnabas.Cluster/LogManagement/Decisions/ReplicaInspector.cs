@@ -8,7 +8,7 @@ namespace Barnabas.Cluster.LogManagement.Decisions;
 /// <summary>A partition directory with a replica's name and topic ID.</summary>
 /// <param name="Directory">The log directory.</param>
 /// <param name="Path">The partition directory.</param>
-/// <param name="Log">The recovered log, or null before the recovery.</param>
+/// <param name="Log">The recovered log, or null before the recovery, when no file of the copy is read.</param>
 public readonly record struct ReplicaCopy(LogDirectory Directory, string Path, PartitionLog? Log = null);
 
 /// <summary>Collects the <see cref="ReplicaFacts"/> of a broker's replicas. Immutable; may block on the disk.</summary>
@@ -41,11 +41,12 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         var copy = copies[Choose(partition, copies)];
         return facts with
         {
-            Copies =
-                copy.Directory == assigned ? Copies.Current
-                : copies.Count > 1 ? Copies.Several
-                : MayBeMarked(copy) ? Copies.MarkedElsewhere
-                : Copies.Elsewhere,
+            Copies = copies.Count switch
+            {
+                _ when copy.Directory == assigned => Copies.Current,
+                > 1 => Copies.Several,
+                _ => copy.Log is not null && MayBeMarked(copy) ? Copies.MarkedElsewhere : Copies.Elsewhere,
+            },
             WasClean = copy.Directory.WasClean,
             End =
                 copy.Log is { HasLostEnd: true } ? LogEnd.Lost
@@ -64,17 +65,17 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         };
 
     /// <summary>
-    /// Returns the facts of every assigned replica, as the listings and checkpoints show them. Use it before the logs are opened, which
-    /// prunes the checkpoints.
+    /// Returns the facts of the assigned replicas with at least this replication factor, as the listings and checkpoints show them. Use it
+    /// before the logs are opened, which prunes the checkpoints.
     /// </summary>
-    public IEnumerable<(TopicImage Topic, int Index, ReplicaFacts Facts)> InspectListed(MetadataImage image)
+    public IEnumerable<(TopicImage Topic, int Index, ReplicaFacts Facts)> InspectListed(MetadataImage image, int minReplicas)
     {
         var listed = directories
             .SelectMany(directory => directory.Partitions, (directory, found) => (Directory: directory, Found: found))
             .ToLookup(entry => entry.Found.Partition);
         return from topic in image.Topics.All
             from index in Enumerable.Range(0, topic.Partitions.Length)
-            where topic.Partitions[index].Replicas.Contains(nodeId)
+            where topic.Partitions[index].Replicas.Length >= minReplicas && topic.Partitions[index].Replicas.Contains(nodeId)
             select (topic, index, InspectListed(image, topic, index, listed[new TopicPartition(topic.Name, index)]));
     }
 
@@ -110,17 +111,16 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         // directory has the log of an earlier topic with this name, its entry belongs to that log.
         var (name, assigned) = (new TopicPartition(topic.Name, index), FindDirectory(topic.Partitions[index]));
         var occupied = named.Where(entry => entry.Found.TopicId is not null).Select(entry => entry.Directory).ToList();
-        return facts with
+        var absence = assigned switch
         {
-            Absence =
-                assigned is not null && occupied.Contains(assigned) ? Absence.NeverCreated
-                : assigned?.HighWatermarks.FindLoaded(name) > 0 || assigned?.HadFuture(name, topic.Id) == true ? Absence.Removed
-                : directories
-                    .Except(occupied)
-                    .Any(other => other.HighWatermarks.FindLoaded(name) is not null || !other.HighWatermarks.WasLoaded)
-                    ? Absence.PossiblyRemoved
-                : Absence.NoTrace,
+            not null when occupied.Contains(assigned) => Absence.NeverCreated,
+            not null when assigned.HighWatermarks.FindLoaded(name) > 0 || assigned.HadFuture(name, topic.Id) => Absence.Removed,
+            _ => directories.Except(occupied).Any(MayHaveEntry) ? Absence.PossiblyRemoved : Absence.NoTrace,
         };
+        return facts with { Absence = absence };
+
+        bool MayHaveEntry(LogDirectory directory) =>
+            directory.HighWatermarks.FindLoaded(name) is not null || !directory.HighWatermarks.WasLoaded;
     }
 
     private ReplicaFacts ReadMetadata(MetadataImage image, TopicImage topic, int index)
@@ -137,22 +137,24 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
     }
 
     private Membership GetMembership(PartitionImage partition) =>
-        !partition.Replicas.Contains(nodeId) ? Membership.None
-        : partition.Isr.Contains(nodeId) ? Membership.Isr
-        : partition.EligibleLeaderReplicas.Contains(nodeId) ? (partition.Isr.IsEmpty ? Membership.ElrWithoutIsr : Membership.ElrBesideIsr)
-        : partition.Isr.IsEmpty ? Membership.WithoutIsr
-        : Membership.BehindIsr;
+        partition switch
+        {
+            _ when !partition.Replicas.Contains(nodeId) => Membership.None,
+            _ when partition.Isr.Contains(nodeId) => Membership.Isr,
+            { Isr.IsEmpty: true } => partition.EligibleLeaderReplicas.Contains(nodeId) ? Membership.ElrWithoutIsr : Membership.WithoutIsr,
+            _ => partition.EligibleLeaderReplicas.Contains(nodeId) ? Membership.ElrBesideIsr : Membership.BehindIsr,
+        };
 
-    private Placement GetPlacement(PartitionImage partition)
-    {
-        var id = partition.GetDirectory(nodeId);
-        return FindDirectory(partition) is { } directory ? (HasFailed(directory) ? Placement.Failed : Placement.Online)
-            : id == DirectoryIds.Unassigned || id == DirectoryIds.Migrating ? Placement.New
-            : id == DirectoryIds.Lost ? Placement.ReportedLost
-            : id == DirectoryIds.Outdated ? Placement.ReportedOutdated
-            : id == DirectoryIds.Missing ? Placement.ReportedMissing
-            : Placement.Unknown;
-    }
+    private Placement GetPlacement(PartitionImage partition) =>
+        partition.GetDirectory(nodeId) switch
+        {
+            _ when FindDirectory(partition) is { } directory => HasFailed(directory) ? Placement.Failed : Placement.Online,
+            var id when id == DirectoryIds.Unassigned || id == DirectoryIds.Migrating => Placement.New,
+            var id when id == DirectoryIds.Lost => Placement.ReportedLost,
+            var id when id == DirectoryIds.Outdated => Placement.ReportedOutdated,
+            var id when id == DirectoryIds.Missing => Placement.ReportedMissing,
+            _ => Placement.Unknown,
+        };
 
     private LogDirectory? FindDirectory(PartitionImage partition) =>
         directories.FirstOrDefault(directory => directory.Id == partition.GetDirectory(nodeId));

@@ -34,14 +34,14 @@ public static class ReplicaRules
         ),
         new(
             ReplicaReason.Restored,
-            "The directories are a backup, and the replica cannot catch up",
+            "The directories are a backup, a peer may have led since, and the replica cannot catch up and is not reported as outdated",
             facts => facts is { HasPeers: true, IsRestored: true, CanCatchUp: false, Placement: not Placement.ReportedOutdated },
             ReplicaAction.Wait,
             ReplicaReport.Outdated
         ),
         new(
             ReplicaReason.Ambiguous,
-            "No copy is in the assigned directory. Either one cannot be opened, or a newer one may exist and the replica cannot catch up",
+            "No copy is in the assigned directory, and another cannot be opened, or may be newer while the replica cannot catch up",
             facts =>
                 facts
                     is { HasCopy: true, Copies: not Copies.Current, HasClosedCopy: true }

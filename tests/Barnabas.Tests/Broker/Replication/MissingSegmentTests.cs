@@ -147,11 +147,27 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Assert.Empty(new DataCheck(_leader.Data).Run(default));
         Directory.Delete(_leader.At("data/t-0"), recursive: true);
         Assert.Equal(
-            [new(Path.Join(_leader.Data, "t-0"), "the partition's directory is missing", StaysOffline)],
+            [new(Path.Join(_leader.Data, "t-0"), "the partition's log is missing", StaysOffline)],
             new DataCheck(_leader.Data).Run(default)
         );
         await _leader.Start();
         Assert.Null(_leader.Replicas.Find("t", 0));
+    }
+
+    [Fact]
+    public async Task Verification_warns_that_an_unclean_election_may_take_an_empty_log()
+    {
+        await StartAsync(minIsr: 1);
+        SetTopic("unclean.leader.election.enable", "true");
+        Polling.Until(() =>
+            _leader.Running.Core.Metadata.Driver.Publisher.Image.EndOffset
+            >= _controller.Running.Core.Metadata.Driver.Publisher.Image.EndOffset
+        );
+        await StopBothAsync();
+        Directory.Delete(_leader.At("data/t-0"), recursive: true);
+        Assert.EndsWith("all replicas lose their records", Assert.Single(new DataCheck(_leader.Data).Run(default)).Start);
+        await _leader.Start();
+        Polling.Until(() => _leader.Replicas.Find("t", 0) is { View.LogEndOffset: 0 });
     }
 
     [Theory, InlineData("delete", 0), InlineData("compact", 0), InlineData("delete", 4)]

@@ -30,7 +30,11 @@ public sealed class ReplicaRulesTests
     [Fact]
     public void Copy_that_may_be_outdated_is_served_only_if_it_cannot_be_elected() =>
         AssertAll(
-            facts => facts is { Copies: Copies.Several } or { Copies: Copies.MarkedElsewhere, IsOnline: false },
+            facts =>
+                facts
+                    is { Copies: Copies.Several }
+                        or { Copies: Copies.MarkedElsewhere, IsOnline: false }
+                        or { Copies: Copies.Elsewhere, IsOnline: false, HasOfflineDirectory: true },
             (after, decision) => !after.IsElectable || decision.Action == ReplicaAction.CloseAll
         );
 
@@ -68,6 +72,49 @@ public sealed class ReplicaRulesTests
         AssertAll(
             facts => facts is { Membership: Membership.BehindIsr, HasOfflineDirectory: false, HasClosedCopy: false },
             IsServedAndOnline
+        );
+
+    [Fact]
+    public void Copy_outside_its_directory_is_not_served_beside_one_that_cannot_be_opened() =>
+        AssertAll(
+            facts => facts is { Membership: not Membership.None, HasCopy: true, Copies: not Copies.Current, HasClosedCopy: true },
+            (_, decision) => decision.Action == ReplicaAction.CloseAll
+        );
+
+    [Fact]
+    public void Only_replica_is_not_recreated_after_a_disk_replacement() =>
+        AssertAll(
+            facts => facts is { HasPeers: false, AllowsUncleanElection: false, Placement: Placement.Unknown or Placement.ReportedMissing },
+            (_, decision) => decision.Action != ReplicaAction.Create
+        );
+
+    [Fact]
+    public void Replica_that_is_not_served_is_offline_and_an_offline_assignment_is_not_reported_as_lost() =>
+        AssertAll(
+            facts => facts.Membership != Membership.None,
+            (after, decision) =>
+                after.IsOnline
+                    ? decision.Action is ReplicaAction.Open or ReplicaAction.Create
+                        || decision.Report is ReplicaReport.Lost or ReplicaReport.Missing
+                    : decision.Report != ReplicaReport.Lost
+        );
+
+    [Fact]
+    public void Log_that_may_have_existed_ends_the_eligibility_of_its_replica() =>
+        Assert.All(
+            Combinations.Where(facts =>
+                facts is { HasPeers: true, IsEligible: true, IsOnline: true, IsAbsent: true, HasInterruptedMove: false }
+            ),
+            facts =>
+                Assert.Equal(
+                    facts.Absence switch
+                    {
+                        Absence.NeverCreated => ElrEffect.None,
+                        Absence.NoTrace => ElrEffect.AllLeaveAfterOtherLoss,
+                        _ => ElrEffect.AllLeave,
+                    },
+                    ReplicaRules.Decide(facts).Elr
+                )
         );
 
     [Fact]
