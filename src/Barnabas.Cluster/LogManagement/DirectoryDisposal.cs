@@ -33,7 +33,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     private const long ShortageRetryMs = 1_000;
     private readonly Queue<(UnwantedDirectory Unwanted, Action? Done)> _queued = new();
     private readonly HashSet<ActionTimer> _removals = [];
-    private readonly Dictionary<string, TopicPartition> _stalled = new(StringComparer.Ordinal); // by path
+    private readonly Dictionary<TopicPartition, HashSet<string>> _stalledPaths = [];
     private bool _isScheduled;
     private bool _isStopped; // read by the removal loop
 
@@ -48,7 +48,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     /// Returns whether a directory of the partition awaits resources for its rename. A new replica would adopt its files, or become a
     /// second copy in another log directory.
     /// </summary>
-    public bool IsStalled(TopicPartition partition) => _stalled.ContainsValue(partition);
+    public bool IsStalled(TopicPartition partition) => _stalledPaths.ContainsKey(partition);
 
     /// <summary>Renames all queued directories now.</summary>
     public void Flush()
@@ -208,11 +208,16 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         });
         if (hasEnded)
         {
-            _stalled.Remove(path);
+            if (_stalledPaths.TryGetValue(partition, out var paths) && paths.Remove(path) && paths.Count == 0)
+            {
+                _stalledPaths.Remove(partition);
+            }
+
             return renamed;
         }
 
-        if (_stalled.TryAdd(path, partition))
+        _stalledPaths.TryAdd(partition, []);
+        if (_stalledPaths[partition].Add(path))
         {
             dependencies.Report(
                 $"cannot rename {path} for lack of disk space or file descriptors, and will retry; a new {partition} waits"

@@ -14,11 +14,13 @@ public sealed class ShortageTests : IDisposable
     public void Topic_is_recreated_only_after_the_checkpoints_have_dropped_its_predecessor()
     {
         var topic = _fixture.CreateTopic("t");
-        _fixture.WriteRecoveryPoints = () => throw new DiskFullException("no space", 28);
+
+        // On a full disk, the new topic would go to the other directory.
+        _fixture.WriteRecoveryPoints = () => throw new ResourceExhaustedException("too many open files", 24);
         _fixture.DeleteTopic(topic);
         _fixture.CreateTopic("t", id: 8);
         _fixture.Advance(2_000);
-        Assert.DoesNotContain("t-0", _fixture.ListDirectory("a"));
+        Assert.Null(_fixture.Find());
 
         _fixture.WriteRecoveryPoints = () => { };
         _fixture.MaintenanceHost.Advance(0);
@@ -62,6 +64,24 @@ public sealed class ShortageTests : IDisposable
         _fixture.Pump();
         Assert.NotSame(old, _fixture.Find());
         Assert.Equal(0, checkpoints);
+    }
+
+    [Fact]
+    public void Rewind_of_a_truncation_writes_the_recovery_point()
+    {
+        _fixture.CreateTopic("t");
+        _fixture.Fill(4);
+        var old = _fixture.Find()!;
+        MovesFixture.OnShard(old, () => old.Log.Roll(_fixture.Host.WallMs));
+        _fixture.Fill(1);
+        _fixture.Pump();
+        var checkpoints = 0;
+        _fixture.WriteRecoveryPoints = () => checkpoints++;
+        _fixture.Disk.Before = (_, _) => throw new DiskFullException("no space", 28);
+        MovesFixture.OnShard(old, () => Assert.False(old.TryRun(() => old.Log.TruncateTo(1))));
+        _fixture.Disk.Before = null;
+        _fixture.Pump();
+        Assert.Equal((1, 1), (_fixture.Find()!.View.LogEndOffset, checkpoints));
     }
 
     [Fact]
