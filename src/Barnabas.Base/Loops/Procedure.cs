@@ -24,7 +24,9 @@ public class Procedure : INotifyCompletion
     /// <summary>The loop on which the procedure resumes, or null before its first wait.</summary>
     internal Loop? Loop { get; set; }
 
-    /// <summary>Starts an operation that calls its callback once, on any thread. The procedure completes in a later task of the loop.</summary>
+    /// <summary>
+    /// Starts an operation that calls its callback once, on any thread. The procedure completes in a later task of the loop.
+    /// </summary>
     public static Procedure<T> FromCallback<T>(Loop loop, Action<Action<T>> start) =>
         new ProcedureSteps(loop, action => loop.Post(new ActionTask(action))).FromCallback(start);
 
@@ -64,7 +66,9 @@ public class Procedure : INotifyCompletion
     /// <summary>Runs a step for each item concurrently, and completes like <see cref="WhenAll"/>.</summary>
     public static Procedure ForEach<T>(IEnumerable<T> items, Func<T, Procedure> step) => WhenAll(items.ToList().Select(step));
 
-    /// <summary>Returns whether this procedure completes within some milliseconds. If not, it continues, and may be awaited again.</summary>
+    /// <summary>
+    /// Returns whether this procedure completes within some milliseconds. If not, it continues, and may be awaited again.
+    /// </summary>
     public Procedure<bool> WaitAsync(long timeoutMs)
     {
         var waiting = new Procedure<bool>();

@@ -3,7 +3,9 @@ using System.Runtime.ExceptionServices;
 
 namespace Barnabas.Base.Loops;
 
-/// <summary>Lets the compiler build an <c>async</c> method that returns a <see cref="Procedure"/>. Owned by that procedure's loop.</summary>
+/// <summary>
+/// Lets the compiler build an <c>async</c> method that returns a <see cref="Procedure"/>. Owned by that procedure's loop.
+/// </summary>
 public readonly struct ProcedureBuilder
 {
     private ProcedureBuilder(Procedure procedure) => Task = procedure;
@@ -30,7 +32,9 @@ public readonly struct ProcedureBuilder
         where TStateMachine : IAsyncStateMachine => Task.Suspend(awaiter, ref stateMachine);
 }
 
-/// <summary>Lets the compiler build an <c>async</c> method that returns a <see cref="Procedure{T}"/>. Owned by that procedure's loop.</summary>
+/// <summary>
+/// Lets the compiler build an <c>async</c> method that returns a <see cref="Procedure{T}"/>. Owned by that procedure's loop.
+/// </summary>
 public readonly struct ProcedureBuilder<T>
 {
     private ProcedureBuilder(Procedure<T> procedure) => Task = procedure;

@@ -1,6 +1,8 @@
 namespace Barnabas.Base.Loops;
 
-/// <summary>Runs the rounds of a recurring activity, one at a time. All requests during a round cause one more. Owned by its loop.</summary>
+/// <summary>
+/// Runs the rounds of a recurring activity, one at a time. All requests during a round cause one more. Owned by its loop.
+/// </summary>
 /// <param name="loop">The loop.</param>
 /// <param name="round">Runs a round, and returns the milliseconds until the next one, or null to wait for a request.</param>
 public sealed class RepeatedProcedure(Loop loop, Func<Procedure<long?>> round)

@@ -46,7 +46,9 @@ internal sealed class LeaderReader(BrokerContext broker, BrokerConnections broke
             : (ErrorCode.OffsetNotAvailable, -1);
     }
 
-    /// <summary>Reads the batches from an offset, without waiting for new ones. The bytes are valid only during <paramref name="parse"/>.</summary>
+    /// <summary>
+    /// Reads the batches from an offset, without waiting for new ones. The bytes are valid only during <paramref name="parse"/>.
+    /// </summary>
     public async Procedure<(ErrorCode Error, T Parsed)> FetchAsync<T>(long offset, Func<ReadOnlySpan<byte>, T> parse)
     {
         if (FindLocalLeader() is { } replica)

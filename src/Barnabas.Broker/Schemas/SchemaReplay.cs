@@ -87,12 +87,14 @@ internal sealed class SchemaReplay(
             return await ConfirmAbsenceAsync();
         }
 
-        var obstacle =
-            topic.Partitions is not [var partition] ? $"it has {topic.Partitions.Length} partitions instead of one"
-            : broker.Clock.MonotonicUs < _tooLargeUntilUs ? TooLarge
-            : partition.Leader == broker.Config.NodeId && !dependencies.HasValidSession()
-                ? "this broker has lost contact with the controller"
-            : null;
+        var obstacle = topic.Partitions switch
+        {
+            not [_] => $"it has {topic.Partitions.Length} partitions instead of one",
+            _ when broker.Clock.MonotonicUs < _tooLargeUntilUs => TooLarge,
+            [var only] when only.Leader == broker.Config.NodeId && !dependencies.HasValidSession() =>
+                "this broker has lost contact with the controller",
+            _ => null,
+        };
         if (obstacle is not null)
         {
             return obstacle;

@@ -1,6 +1,6 @@
 namespace Barnabas.Log.Flushing;
 
-/// <summary>A producer snapshot that a flush job will write. The log's owner and the job may both use it.</summary>
+/// <summary>A producer snapshot that a flush job will write. Thread-safe.</summary>
 internal sealed class PendingSnapshot(long offset, byte[] bytes)
 {
     private byte[]? _bytes = bytes;

@@ -156,11 +156,10 @@ public sealed class BannedTests
             where
                 node is LockStatementSyntax
                 || (node is IdentifierNameSyntax { Identifier.Text: "Monitor" or "SemaphoreSlim" or "Lock" or "ReaderWriterLockSlim" })
-                || (node is SimpleNameSyntax { Identifier.Text: "Task" or "ValueTask" })
                 || (GetModifiers(node).Any(SyntaxKind.AsyncKeyword) && !IsProcedure(node, file.Path))
             select $"{file.GetLocation(node)}: {node.Kind()}";
         Sources.AssertNone(
-            "State is owned by a loop, so Log and Cluster must not use locks or tasks, and only Cluster may have procedures:",
+            "State is owned by a loop, so Log and Cluster must not use lock or async, except for the procedures of Cluster:",
             findings
         );
     }

@@ -29,7 +29,9 @@ internal sealed class TopicSynchronizer
     // The consecutive rounds in which each topic was missing, and the brokers that reported that.
     private Dictionary<Uuid, (int Rounds, HashSet<HostAndPort> Brokers)> _missing = [];
 
-    /// <summary>Runs one round. Returns the source broker that responded, or null, and the mirroring topics that the source still has.</summary>
+    /// <summary>
+    /// Runs one round. Returns the source broker that responded, or null, and the mirroring topics that the source still has.
+    /// </summary>
     public async Procedure<(HostAndPort? Address, List<MirrorTopic> Confirmed)> RunAsync(SyncContext context, GroupSynchronizer groups)
     {
         var (metadata, address, error) = await context.Source.GetMetadataAsync(null, _rotation, context.Local.Loop);

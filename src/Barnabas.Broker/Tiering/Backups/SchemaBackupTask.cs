@@ -69,7 +69,7 @@ internal sealed class SchemaBackupTask(
 
         if (await Steps.FromCallback<string?>(schemas.CatchUp) is { } problem)
         {
-            throw Fail(new TieredStorageException(problem));
+            throw CreateFailure(new TieredStorageException(problem));
         }
 
         var (source, state, endOffset) = schemas.Current;

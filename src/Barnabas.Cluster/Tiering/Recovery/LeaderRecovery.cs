@@ -131,7 +131,7 @@ internal sealed class LeaderRecovery(TieredReplica owner) : StoreSearch(owner, $
             .Max(segment => (long?)segment.EndOffset);
         if (otherEnd > end && RecoveryRules.HasLostRecords(Replica))
         {
-            throw Fail(
+            throw CreateFailure(
                 new TieredStorageException(
                     $"the store has records from offset {end} to {otherEnd - 1}, but no catalog shows that they belong to this cluster"
                 )

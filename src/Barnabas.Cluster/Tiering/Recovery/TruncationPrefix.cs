@@ -30,7 +30,7 @@ internal sealed class TruncationPrefix(TieredReplica owner) : TieringTask(owner.
 
         if (ranges.Between(wanted.EndOffset - 1, wanted.EndOffset) is not [var last])
         {
-            throw Fail(ranges.DescribeHole(wanted.EndOffset - 1, view));
+            throw CreateFailure(ranges.DescribeHole(wanted.EndOffset - 1, view));
         }
 
         _prefix = await GetAsync(TierWork.Maintenance, () => PrefixLoader.Load(owner, last.Segment, view.LogStartOffset, wanted.EndOffset));

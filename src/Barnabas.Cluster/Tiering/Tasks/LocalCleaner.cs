@@ -103,7 +103,7 @@ internal sealed class LocalCleaner(TieredReplica owner)
         // A new copy between conflicting ones would join two histories.
         if (faults.Find(fault => fault is { IsConflict: true }) is { } conflict)
         {
-            throw Fail(conflict.Error);
+            throw CreateFailure(conflict.Error);
         }
 
         foreach (var (copy, fault) in copies.Zip(faults))
@@ -113,7 +113,7 @@ internal sealed class LocalCleaner(TieredReplica owner)
 
         if (faults.Find(fault => fault is not null) is var (error, _))
         {
-            throw Fail(
+            throw CreateFailure(
                 new TieredStorageException($"{error.Message}. This replica keeps its records, and uploads them again as the leader")
             );
         }

@@ -20,7 +20,7 @@ internal sealed class RemoteCleaner(TieredReplica owner, SegmentUploader uploade
         RemoteSegment[] segments = owner.IsLeader && Tier.HasValidSession() ? [.. FindUnneeded().Take(MaxSegmentsPerRound)] : [];
         if (segments.Length == 0 && owner.Replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) && owner.PreventsCompaction)
         {
-            throw Fail(
+            throw CreateFailure(
                 new TieredStorageException(
                     "compaction waits for the deletion of the remote copies, because a Kafka controller has ended the tiering. "
                         + "With a Barnabas controller, enable tiering and disable it again"

@@ -60,7 +60,7 @@ internal sealed class RemoteRetention(TieredReplica owner) : TieringTask(owner.L
 
         if (ranges.GetCoveredEnd(start) is var end && end < view.LocalLogStartOffset)
         {
-            throw Fail(ranges.DescribeHole(end, view));
+            throw CreateFailure(ranges.DescribeHole(end, view));
         }
     }
 }

@@ -163,7 +163,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         // The absence of the segment from a later read proves its deletion only if it is listed now.
         return segments.FindState(Current) is not null
             ? segments.Replay!
-            : throw Fail(
+            : throw CreateFailure(
                 new TieredStorageException($"{TopicNames.RemoteLogMetadata} does not list the upload at offset {Current.StartOffset}")
             );
     }

@@ -44,7 +44,7 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
     }
 
     /// <summary>Returns the exception that ends a round, which is then retried. Any other exception reaches the loop.</summary>
-    protected static Exception Fail(Exception error) => new RoundFailedException(error);
+    protected static Exception CreateFailure(Exception error) => new RoundFailedException(error);
 
     /// <summary>Does what the current state requires.</summary>
     protected abstract Procedure RunRoundAsync();
@@ -77,7 +77,7 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
     {
         if (await Steps.FromCallback(start) is { } error)
         {
-            throw Fail(error);
+            throw CreateFailure(error);
         }
     }
 
@@ -95,7 +95,7 @@ public abstract class TieringTask(Loop loop, TieringDependencies tier, string su
     protected async Procedure<RemoteSegments> ReadMetadataAsync(RemotePartition partition)
     {
         var (segments, error) = await TryReadMetadataAsync(partition);
-        return error is null ? segments : throw Fail(error);
+        return error is null ? segments : throw CreateFailure(error);
     }
 
     protected Procedure<(RemoteSegments Segments, Exception? Error)> TryReadMetadataAsync(RemotePartition partition) =>

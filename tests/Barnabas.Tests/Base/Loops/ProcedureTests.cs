@@ -120,10 +120,13 @@ public sealed class ProcedureTests
     }
 
     [Fact]
-    public void Awaiting_a_step_of_another_loop_fails_a_check() =>
+    public void Awaiting_a_step_of_another_loop_fails_a_check()
+    {
+        Check.OnFailure = _ => { };
         Assert.Throws<CheckFailedException>(() =>
             Start(async () => await Procedure.FromCallback<int>(new Loop("other", _host, _host), _callbacks.Add))
         );
+    }
 
     [Fact]
     public void Rounds_never_overlap_and_requests_during_a_round_cause_one_more()
