@@ -95,10 +95,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
         var from = before?.HighWatermark ?? 0;
 
-        // An empty follower that starts inside a batch goes back to its base offset. That shows if the write of the batch then fails.
+        // An empty follower that starts inside a batch goes back to its base offset. That shows if the write of the batch then fails,
+        // or if a restarted leader has not committed it again.
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= from
-                || (world.IsNearShortage && !state.IsLeader && before!.LogStartOffset == before.LogEndOffset && view.SizeBytes == 0),
+                || (!state.IsLeader && before!.LogStartOffset == before.LogEndOffset && view.FirstSegmentOffset < before.LogStartOffset),
             $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}"
         );
 

@@ -59,6 +59,6 @@ internal sealed class SimLogCapture : MemoryStream
         || fault.Contains("the request to the controller failed", StringComparison.Ordinal)
         || (
             message.Contains("the broker retries", StringComparison.Ordinal)
-            && fault.Split(':')[0] is nameof(DiskFullException) or nameof(ResourceExhaustedException)
+            && fault.Split(':')[0].Split('.')[^1] is nameof(DiskFullException) or nameof(ResourceExhaustedException)
         );
 }
