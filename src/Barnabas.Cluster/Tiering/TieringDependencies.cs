@@ -44,7 +44,7 @@ public interface IRemoteMetadata
     /// <summary>Returns a partition's segments, including all changes that were committed before this call.</summary>
     void Read(RemotePartition partition, Action<RemoteSegments, Exception?> done);
 
-    /// <summary>Commits the states of segments of one partition. A failed write may still take effect later.</summary>
+    /// <summary>Commits the states of segments of one partition. A failed write may still take effect, also in part.</summary>
     void Write(IReadOnlyList<RemoteSegment> segments, Action<Exception?> done);
 }
 

@@ -24,6 +24,8 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
     /// <inheritdoc/>
     public bool Exists => Topic is not null;
 
+    private ProcedureSteps Steps => field ??= new(_loop, Post);
+
     /// <inheritdoc/>
     public void Read(RemotePartition partition, Action<RemoteSegments, Exception?> done) =>
         Post(() =>
@@ -43,29 +45,7 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
         Post(() => GetReader(topic, partition).CatchUp(done));
 
     /// <inheritdoc/>
-    public void Write(IReadOnlyList<RemoteSegment> segments, Action<Exception?> done) =>
-        Post(() => dependencies.AutoTopics.Prepare(TopicNames.RemoteLogMetadata, () => Post(() =>
-                {
-                    if (Topic is not { } topic)
-                    {
-                        done(
-                            new TieredStorageException(
-                                $"{TopicNames.RemoteLogMetadata} cannot be created yet; with ACLs, that needs Create"
-                            )
-                        );
-                        return;
-                    }
-
-                    var partition = segments[0].Partition.GetMetadataPartition(topic.Partitions.Length);
-                    var batch = RemoteSegmentCodec.CreateBatch(segments, broker.Config.NodeId, _loop.NowWallMs);
-                    dependencies.Producer.Write(topic, partition, batch, error =>
-                        done(
-                            error == ErrorCode.None
-                                ? null
-                                : new TieredStorageException($"cannot write to {topic.Name}-{partition}: {error.ProtocolName()}")
-                        )
-                    );
-                })));
+    public void Write(IReadOnlyList<RemoteSegment> segments, Action<Exception?> done) => Post(() => _ = WriteAsync(segments, done));
 
     /// <summary>Closes the connections. Pending and later calls may never complete.</summary>
     public void Stop()
@@ -80,10 +60,40 @@ internal sealed class RemoteMetadata(BrokerContext broker, BrokerTieringDependen
         );
     }
 
+    private async Procedure WriteAsync(IReadOnlyList<RemoteSegment> segments, Action<Exception?> done)
+    {
+        await Steps.FromCallback(prepared => dependencies.AutoTopics.Prepare(TopicNames.RemoteLogMetadata, prepared));
+        if (Topic is not { } topic)
+        {
+            done(new TieredStorageException($"{TopicNames.RemoteLogMetadata} cannot be created yet; with ACLs, that needs Create"));
+            return;
+        }
+
+        var partition = segments[0].Partition.GetMetadataPartition(topic.Partitions.Length);
+        var error = await AppendAsync(topic, partition, [.. segments]);
+        done(
+            error == ErrorCode.None ? null : new TieredStorageException($"cannot write to {topic.Name}-{partition}: {error.ProtocolName()}")
+        );
+    }
+
+    // A retry has the same segments, so a batch that exceeds a size limit would otherwise fail forever.
+    private async Procedure<ErrorCode> AppendAsync(TopicImage topic, int partition, RemoteSegment[] segments)
+    {
+        var batch = RemoteSegmentCodec.CreateBatch(segments, broker.Config.NodeId, _loop.NowWallMs);
+        var error = await Steps.FromCallback<ErrorCode>(done => dependencies.Producer.Write(topic, partition, batch, done));
+        if (error is not (ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge) || segments.Length == 1)
+        {
+            return error;
+        }
+
+        error = await AppendAsync(topic, partition, segments[..(segments.Length / 2)]);
+        return error == ErrorCode.None ? await AppendAsync(topic, partition, segments[(segments.Length / 2)..]) : error;
+    }
+
     private RemoteMetadataReader GetReader(TopicImage topic, int partition) =>
         _readers.TryGetValue(partition, out var reader) && reader.TopicId == topic.Id
             ? reader
-            : _readers[partition] = new RemoteMetadataReader(broker, dependencies, topic.Id, partition, _loop, new(_loop, Post));
+            : _readers[partition] = new RemoteMetadataReader(broker, dependencies, topic.Id, partition, _loop, Steps);
 
     private void Post(Action action) =>
         _loop.Post(

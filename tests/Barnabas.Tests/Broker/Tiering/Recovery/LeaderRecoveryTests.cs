@@ -257,6 +257,15 @@ public sealed class LeaderRecoveryTests : RestoredNodes
     }
 
     [Fact]
+    public async Task Deletion_of_many_segments_is_recorded_although_their_batch_exceeds_the_size_limit()
+    {
+        await StartWithHistoryAsync();
+        Node.Set(2, MetadataTopic, "max.message.bytes", "150");
+        Partition.DeleteBefore(6);
+        Polling.Until(() => ListObjects().Length == 0);
+    }
+
+    [Fact]
     public async Task Running_leader_rebuilds_lost_metadata_for_its_follower_without_deleted_records()
     {
         await StartWithHistoryAsync(OneMetadataReplica);
