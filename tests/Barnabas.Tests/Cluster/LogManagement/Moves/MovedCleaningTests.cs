@@ -49,6 +49,7 @@ public sealed class MovedCleaningTests : IDisposable
         while (job.Step(4096) != CompactionStep.Cleaned) { }
 
         Assert.Null(_fixture.Find()!.Log.Compaction.Swap(job));
+        job.Dispose();
         Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.A));
         _fixture.Respond();
         _fixture.Advance(1);
