@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Topics;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Handlers.Producing;
@@ -19,8 +20,6 @@ internal sealed class FailedBatches
     /// <summary>The number of remembered producers and partitions. When it is reached, the oldest half is forgotten.</summary>
     internal const int MaxRemembered = 20_000;
 
-    private const int MaxTopicNameLength = 249;
-
     private readonly Lock _lock = new();
 
     // The base sequence of the failed batch.
@@ -34,7 +33,7 @@ internal sealed class FailedBatches
             !batch.HasProducerId
             || !error.IsRetriable()
             || error == ErrorCode.CorruptMessage
-            || target.TopicName?.Length > MaxTopicNameLength
+            || target.TopicName?.Length > TopicNames.MaxLength
         )
         {
             return;

@@ -10,7 +10,7 @@ public enum Membership
     Isr,
 
     /// <summary>The replica is in the ELR, and the ISR has other replicas.</summary>
-    ElrBesideIsr,
+    ElrWithIsr,
 
     /// <summary>The replica is in the ELR, and the ISR is empty.</summary>
     ElrWithoutIsr,
@@ -136,10 +136,10 @@ public readonly record struct ReplicaFacts
     public bool HasRequestedDirectory { get; init; }
 
     /// <summary>Whether the ISR has only other replicas, which have every committed record.</summary>
-    public bool CanCatchUp => Membership is Membership.BehindIsr or Membership.ElrBesideIsr;
+    public bool CanCatchUp => Membership is Membership.BehindIsr or Membership.ElrWithIsr;
 
     /// <summary>Whether the controller relies on this replica for every committed record.</summary>
-    public bool IsEligible => Membership is Membership.Isr or Membership.ElrBesideIsr or Membership.ElrWithoutIsr;
+    public bool IsEligible => Membership is Membership.Isr or Membership.ElrWithIsr or Membership.ElrWithoutIsr;
 
     /// <summary>Whether the controller may elect the replica while it is online, although unclean elections are disabled.</summary>
     public bool IsElectable => Membership is not (Membership.None or Membership.BehindIsr);

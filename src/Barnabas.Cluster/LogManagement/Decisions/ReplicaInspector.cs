@@ -142,7 +142,7 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
             _ when !partition.Replicas.Contains(nodeId) => Membership.None,
             _ when partition.Isr.Contains(nodeId) => Membership.Isr,
             { Isr.IsEmpty: true } => partition.EligibleLeaderReplicas.Contains(nodeId) ? Membership.ElrWithoutIsr : Membership.WithoutIsr,
-            _ => partition.EligibleLeaderReplicas.Contains(nodeId) ? Membership.ElrBesideIsr : Membership.BehindIsr,
+            _ => partition.EligibleLeaderReplicas.Contains(nodeId) ? Membership.ElrWithIsr : Membership.BehindIsr,
         };
 
     private Placement GetPlacement(PartitionImage partition) =>

@@ -62,7 +62,7 @@ public static class ReplicaRules
             // A controller of Kafka or of an earlier release leaves an outdated replica in the ELR.
             facts =>
                 facts is { HasCopy: true, Placement: Placement.ReportedOutdated }
-                && facts is { MayLackRecords: false } or { HasGap: true, Membership: Membership.ElrBesideIsr or Membership.ElrWithoutIsr },
+                && facts is { MayLackRecords: false } or { HasGap: true, Membership: Membership.ElrWithIsr or Membership.ElrWithoutIsr },
             ReplicaAction.Open,
             ReplicaReport.None
         ),

@@ -119,7 +119,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 continue;
             }
 
-            // Only the future log tells the next startup of the move, so it must not wait for the throttle.
+            // The next startup resumes a move only if its future log exists, so the creation must not wait for the throttle.
             if (move.Copy is null && !TryOnDestination(move, () => Open(move, move.Source.View)))
             {
                 return false;

@@ -75,7 +75,7 @@ public sealed class ReplicaRulesTests
         );
 
     [Fact]
-    public void Copy_outside_its_directory_is_not_served_beside_one_that_cannot_be_opened() =>
+    public void Copy_outside_its_directory_stays_closed_if_another_copy_cannot_be_opened() =>
         AssertAll(
             facts => facts is { Membership: not Membership.None, HasCopy: true, Copies: not Copies.Current, HasClosedCopy: true },
             (_, decision) => decision.Action == ReplicaAction.CloseAll
@@ -177,7 +177,7 @@ public sealed class ReplicaRulesTests
             {
                 Membership = listed.Membership switch
                 {
-                    Membership.ElrBesideIsr => Membership.BehindIsr,
+                    Membership.ElrWithIsr => Membership.BehindIsr,
                     Membership.ElrWithoutIsr => Membership.WithoutIsr,
                     var unchanged => unchanged,
                 },
