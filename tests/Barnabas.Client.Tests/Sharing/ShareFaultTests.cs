@@ -42,6 +42,31 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         Assert.Equal(["a", "b"], (await queue.TakeAsync(consumer, 2)).Select(record => record.Value).Order());
     }
 
+    [Theory, OnBarnabas, OnKafka44]
+    public async Task Records_are_delivered_again_although_the_broker_has_not_noticed_the_lost_connection(BrokerKind kind)
+    {
+        await using var queue = await brokers.CreateAsync(kind, "a", "b");
+        using var isFinished = new ManualResetEventSlim();
+        using var proxy = new ProtocolProxy(queue.Port);
+        await using var consumer = queue.Subscribe(proxy, options => options.RequestTimeoutMs = 2000);
+        var records = await queue.TakeAsync(consumer, 2);
+        proxy.Intercept = exchange =>
+        {
+            if (exchange.Api == ApiKey.ShareAcknowledge)
+            {
+                // While this thread waits, its connection to the broker stays open.
+                (proxy.Intercept, exchange.ClosesConnection) = (null, true);
+                isFinished.Wait(Polling.Limit);
+            }
+        };
+
+        consumer.Acknowledge(records[0]);
+        Assert.NotNull((await consumer.CommitAsync())[queue.Partition]);
+
+        Assert.Equal(["a#2", "b#2"], (await queue.TakeAsync(consumer, 2)).Select(WorkQueue.Format).Order());
+        isFinished.Set();
+    }
+
     [Fact]
     public async Task Commit_has_a_result_for_each_partition()
     {

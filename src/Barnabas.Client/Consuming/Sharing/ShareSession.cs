@@ -28,6 +28,9 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     private bool _isFlushDue,
         _isEnding;
 
+    /// <summary>Whether the previous session ended with a failure, so that the broker may still have it.</summary>
+    private bool _isAbandoned;
+
     public bool IsBusy => _call is not null;
 
     public bool IsFetching => _call is { Api: ApiKey.ShareFetch };
@@ -98,6 +101,7 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         if (!IsBusy && _connection?.Failure is { } closed)
         {
             End(closed with { Message = $"the connection to {_connection.Broker} was closed: {closed.Message}" });
+            _isAbandoned = true;
         }
 
         // The broker rejects all acknowledgements of a partition if one concerns an expired lock, so those are never sent.
@@ -154,6 +158,13 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     {
         var settings = core.Settings.Consumer;
         _connection ??= core.Client.Endpoints.GetOrAdd(broker, ConnectionUse.Fetch).Open();
+        if (_isAbandoned)
+        {
+            // A broker that has not noticed the end of the old connection would keep its locks in the new session, until they expire.
+            SendAcknowledge([], CloseEpoch);
+            return;
+        }
+
         var sent = Collect(wanted);
         waitMs = _held.Count > 0 ? Math.Min(waitMs, MaxWaitWhileHoldingMs) : waitMs;
         var request = new ShareFetchRequest
@@ -257,7 +268,7 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         _call = null;
         var failure =
             call.Failure is { } broken ? broken with { Message = $"{call.Api} to {call.Connection.Broker}: {broken.Message}" }
-            : call.Error == ErrorCode.None ? null
+            : call.Error == ErrorCode.None || _isAbandoned ? null
             : Describe(call, $"group {core.Settings.GroupId}", call.Error);
         call.Sent.ForEach(sent => ApplyAcknowledgements(call, sent, failure));
         if (call is { IsRenewal: true, WasSent: false, Failure.Error: ErrorCode.UnsupportedVersion })
@@ -265,9 +276,16 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
             // Kafka 4.1 has no renewals. The request was not sent, so the session is intact.
             failure = null;
         }
+        else if (_isAbandoned && failure is null && IsOpen)
+        {
+            // The broker has closed the session, or did not have it. The connection serves the next one.
+            _isAbandoned = false;
+            _epoch = OpenEpoch;
+        }
         else if (failure is not null || _epoch == CloseEpoch || !IsOpen)
         {
             End(failure ?? new CallFailure(ErrorCode.ShareSessionNotFound, "the share session is closed"));
+            _isAbandoned = failure is not null;
             BackoffUntilUs = failure is null ? 0 : core.Client.Loop.DueIn(Math.Max(1, core.Client.GetRetryBackoffMs(++Failures)));
         }
         else
