@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.Compare.Workloads;
+using Barnabas.Compare.Workloads.DotNet;
 using Barnabas.Compare.Workloads.Encoded;
 using Barnabas.Compare.Workloads.Ordinary;
 
@@ -98,7 +99,7 @@ internal sealed class Comparison(Options options) : IDisposable
         string?[] candidates =
         [
             Contender.Barnabas,
-            options.Baseline is null ? null : Contender.Baseline,
+            options.Baseline is not null || (options.BaselineClient is not null && workload is ClientWorkload) ? Contender.Baseline : null,
             options.UsesKafka && workload.Setup.Peer is not null ? Contender.Kafka : null,
         ];
         var (names, setup) = (candidates.OfType<string>().ToArray(), workload.Setup);
@@ -231,7 +232,7 @@ internal sealed class Comparison(Options options) : IDisposable
 
     private void StartBrokers(string name, BrokerSetup setup, long limitBytes)
     {
-        var executable = (name == Contender.Baseline ? options.Baseline : options.Program) ?? BrokerProgram.BuiltProgram;
+        var executable = (name == Contender.Baseline ? options.Baseline : null) ?? options.Program ?? BrokerProgram.BuiltProgram;
         var program =
             name == Contender.Kafka && setup.IncludesKafka
                 ? BrokerProgram.Kafka(options.GetHeapMiB(setup))
@@ -245,6 +246,7 @@ internal sealed class Comparison(Options options) : IDisposable
         var contender = new Contender(name, BenchBroker.CreateCluster(program, setup, Path.Combine(_folder, name)))
         {
             Program = executable,
+            ClientDriver = (name == Contender.Baseline ? options.BaselineClient : null) ?? typeof(ClientDriver).Assembly.Location,
             Clients = _clients ??= new JavaClients(_folder),
             Scale = options.Scale,
             HeapMiB = options.GetHeapMiB(setup),

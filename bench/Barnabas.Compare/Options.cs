@@ -29,6 +29,8 @@ internal sealed class Options
               --settings 'K=V ..' additional settings of all brokers
               --program FILE      the Barnabas executable (default: the native one, which ./barnabas builds)
               --baseline FILE     also run this Barnabas executable, such as an older version
+              --baseline-client FILE
+                                  also run the section "client" with the .NET client of this Barnabas.Compare.dll, from another checkout
               --no-kafka          omit Kafka and the other peers; the Java clients still need KAFKA_HOME
               --data DIRECTORY    where the brokers store their data during the run (default: artifacts)
               --output FILE       merge the results into this file (default: artifacts/compare.json)
@@ -63,6 +65,8 @@ internal sealed class Options
     public string? Program { get; private set; }
 
     public string? Baseline { get; private set; }
+
+    public string? BaselineClient { get; private set; }
 
     public bool UsesKafka { get; private set; } = true;
 
@@ -136,6 +140,7 @@ internal sealed class Options
             "--warm-up" => WarmUpSeconds = ParseNumber(name, value(), 0, 600),
             "--program" => Program = RequireFile(name, value()),
             "--baseline" => Baseline = RequireFile(name, value()),
+            "--baseline-client" => BaselineClient = RequireFile(name, value()),
             "--no-kafka" => UsesKafka = false,
             "--data" => Data = Path.GetFullPath(value()),
             "--output" => Output = Path.GetFullPath(value()),

@@ -30,6 +30,9 @@ internal sealed class Contender(string name, BenchBroker[] nodes) : IDisposable
     /// <summary>The Barnabas executable.</summary>
     public required string Program { get; init; }
 
+    /// <summary>The build of this program that runs the .NET client.</summary>
+    public required string ClientDriver { get; init; }
+
     /// <summary>The client JVM. The contenders share it, so that it is equally warm for all.</summary>
     public required JavaClients Clients { get; init; }
 

@@ -13,7 +13,7 @@ internal sealed class ClientWorkload(string name, string title, ClientTask task,
     public override void Prepare(Contender contender)
     {
         // Unlike the load generator, an application runs with tiered compilation.
-        string[] command = ["env", "DOTNET_TieredCompilation=1", "dotnet", typeof(ClientDriver).Assembly.Location, ClientDriver.Command];
+        string[] command = ["env", "DOTNET_TieredCompilation=1", "dotnet", contender.ClientDriver, ClientDriver.Command];
         contender.Keep(new CommandProcess(command, contender.Broker.Folder));
         contender.Keep(new ScratchTopics(contender, Name, topics: 1, partitionsPerTopic: 1));
         Stored.Create(contender.Port);
