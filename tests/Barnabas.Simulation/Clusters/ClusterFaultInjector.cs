@@ -165,12 +165,19 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         Array.ForEach(controllers, controller => Network.Block(leader.Address, controller.Address));
         Network.Heal(follower.Address, leader.Address);
         world.RunFor(Random.Next(400));
-        InjectPowerLoss(follower, mayLoseDisk: true);
+        InjectPowerLoss(follower, mayLoseDisk: world.IsElrEnabled || !CanBecomeLastIsrMember());
         RestartFollower();
         Array.ForEach(controllers, controller => Network.Heal(leader.Address, controller.Address));
         world.RunUnderLoad(Random.Next(100));
         leader.Stop(StopKind.ProcessCrash);
         RunForRandomTime(1000);
+
+        // After a reassignment to two replicas, the isolated leader may be the only other member, and can be fenced first.
+        bool CanBecomeLastIsrMember() =>
+            controllers
+                .SelectMany(controller => controller.Node?.Image.Topics.All ?? [])
+                .SelectMany(topic => topic.Partitions)
+                .Any(partition => partition.Isr.Contains(follower.Id) && partition.Isr.All(id => id == follower.Id || id == leader.Id));
 
         void RestartFollower()
         {
