@@ -139,9 +139,6 @@ public sealed class PartitionLog
     /// <summary>Whether a shortage has interrupted a truncation, which <see cref="Rewind"/> completes.</summary>
     public bool IsTruncating => _interrupted is not null;
 
-    /// <summary>The flushes and deletions that the shard has queued. They can outlast a replica that a rewind or a move replaces.</summary>
-    public int JobCount { get; set; }
-
     /// <summary>Whether batches are waiting for <see cref="WriteStaged"/>.</summary>
     public bool HasStaged => _writer.HasStaged;
 

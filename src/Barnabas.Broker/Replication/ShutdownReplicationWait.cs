@@ -54,7 +54,7 @@ internal sealed class ShutdownReplicationWait
                         return;
                     }
 
-                    // After a move or a rewind, another object continues as the leader, and the followers may still lack its records.
+                    // The leader continues after a move or a rewind, and the followers may still lack its records.
                     _loop.Post(new ActionTask(() => new LoopTimer(_loop, () => Retry(replica, replicated)).Set(RetryMs)));
                 })
             )

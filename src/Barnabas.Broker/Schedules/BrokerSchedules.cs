@@ -30,7 +30,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
     {
         lock (_schedulers)
         {
-            _schedulers.RemoveAll(scheduler => scheduler.Replica.Failure is not null);
+            _schedulers.RemoveAll(scheduler => scheduler.Replica.HasEnded);
             if (_shared is null)
             {
                 return;

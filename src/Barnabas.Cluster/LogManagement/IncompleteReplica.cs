@@ -11,12 +11,16 @@ namespace Barnabas.Cluster.LogManagement;
 /// Watches a replica whose log has lost records, until a new copy replaces it or the other replicas turn out to lack them too. It leads
 /// only while no other replica is in the ISR. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas, LocalReplicasDependencies dependencies)
+internal sealed class IncompleteReplica(
+    Replica replica,
+    MissingRange missing,
+    LocalReplicas replicas,
+    LocalReplicasDependencies dependencies
+)
 {
     private const long CheckMs = 200;
-    private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "it is being opened again");
+    private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "its coordinator is being loaded again");
 
-    private readonly MissingRange? _missing = replica.Log.Missing;
     private int? _resignedEpoch;
     private bool _hasReportedSpace;
     private bool _hasReportedConflict;
@@ -25,12 +29,20 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private ReplicaDirectory Directory => dependencies.Directories.GetDirectory(replica);
 
-    /// <summary>Starts the checks.</summary>
-    public void Start()
+    /// <summary>Starts the checks, if the replica's log has lost records.</summary>
+    public static void Watch(Replica replica, LocalReplicas replicas, LocalReplicasDependencies dependencies)
     {
-        var cause = _missing!.IsInferred ? "possibly because" : "because";
+        if (replica.Log.Missing is { } missing)
+        {
+            new IncompleteReplica(replica, missing, replicas, dependencies).Start();
+        }
+    }
+
+    private void Start()
+    {
+        var cause = missing.IsInferred ? "possibly because" : "because";
         dependencies.Report(
-            $"{replica.Partition} lacks {_missing}, {cause} a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
+            $"{replica.Partition} lacks {missing}, {cause} a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
                 + "This replica does not serve those offsets, and copies the log again from a replica that has them; start all replicas. "
                 + "To delete old records, use 'barnabas topic trim'"
         );
@@ -41,16 +53,22 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private void Check()
     {
-        if (!replicas.IsCurrent(replica) || replica.Failure is not null)
+        if (!replicas.IsCurrent(replica) || replica.HasEnded)
         {
             return;
         }
 
+        if (replica.Failure is not null)
+        {
+            ScheduleCheck();
+            return;
+        }
+
         var partition = replicas.Image.Topics.Find(replica.TopicId)!.Partitions[replica.Partition.Partition];
-        if (replica.Log.Missing != _missing)
+        if (replica.Log.Missing != missing)
         {
             dependencies.Report(
-                $"{replica.Partition} continues without {_missing}: they were deleted or uploaded, or its peers lack them too"
+                $"{replica.Partition} continues without {missing}: they were deleted or uploaded, or its peers lack them too"
             );
             replica.Shard.Loop.Post(new ActionTask(Reopen));
             return;
@@ -103,7 +121,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
 
     private void CopyAgain()
     {
-        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + EstimateSize(_missing!));
+        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + EstimateSize());
         if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
             replicas.Recreate(replica);
@@ -114,13 +132,13 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
             _hasReportedSpace = true;
             dependencies.Report(
                 $"{replica.Partition} stays outside the ISR, because {Directory.Files.Path} has no space for a new copy. "
-                    + $"Free some space, or delete the records before offset {_missing!.NextOffset} with 'barnabas topic trim'"
+                    + $"Free some space, or delete the records before offset {missing.NextOffset} with 'barnabas topic trim'"
             );
         }
     }
 
     // The offsets of a compacted range say nothing about its size, and a tiered range includes remote records.
-    private long EstimateSize(MissingRange missing)
+    private long EstimateSize()
     {
         var view = replica.View;
         var bytesPerOffset = view.SizeBytes / Math.Max(1, view.LogEndOffset - view.FirstSegmentOffset);
@@ -152,7 +170,7 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
     private void AcceptIfShared(PartitionImage partition)
     {
         replica.PublishStaged();
-        if (replica.CheckLeader(partition.LeaderEpoch) == ErrorCode.None && replica.Log.Missing == _missing)
+        if (replica.CheckLeader(partition.LeaderEpoch) == ErrorCode.None && replica.Log.Missing == missing)
         {
             replica.AcceptSharedGap([.. partition.Replicas.Remove(NodeId)], () => replicas.Post(ReportConflict));
         }
@@ -164,31 +182,28 @@ internal sealed class IncompleteReplica(Replica replica, LocalReplicas replicas,
         {
             _hasReportedConflict = true;
             dependencies.Report(
-                $"{replica.Partition} lacks {_missing}, and no replica is complete. All replicas keep their logs, and the followers stay "
+                $"{replica.Partition} lacks {missing}, and no replica is complete. All replicas keep their logs, and the followers stay "
                     + "outside the ISR. Restore the missing segments of one replica, or delete the gaps with 'barnabas topic trim'"
             );
         }
     }
 
-    // Runs on the shard. A coordinator whose load has failed at the gap loads again only with a new replica.
+    // Runs on the shard. A coordinator whose load has failed at the gap loads again after any suspension.
     private void Reopen()
     {
         replica.Shard.EndTurn();
-        if (replica.Failure is not null || replica.Switch is not null)
+        if (replica.TrySuspend(Reopening))
         {
-            return;
+            replica.TryRun(replica.Resume);
         }
 
-        replica.BeginSwitch();
-        replica.Fail(Reopening);
         replicas.Post(() =>
         {
             if (replicas.IsCurrent(replica))
             {
-                replicas.Replace(replica, replica.Log, Directory);
+                replicas.OnResumed(replica);
+                Watch(replica, replicas, dependencies);
             }
-
-            ReplicaSwitch.End(replica, successor: null);
         });
     }
 }

@@ -321,19 +321,19 @@ public sealed class LocalReplicas
     // An append or a truncation has lacked a resource. Repair the log, and bring the replica back online.
     private void Rewind(Replica replica, ReplicaDirectory directory, bool wasTruncating)
     {
+        // A shutdown closes the logs on other threads, and leaves a failed log to the next startup's recovery.
+        if (!directory.IsOnline || !IsCurrent(replica))
+        {
+            return;
+        }
+
         try
         {
-            // A shutdown closes the logs on other threads, and leaves a failed log to the next startup's recovery.
-            if (directory.IsOnline && IsCurrent(replica))
+            replica.Log.Rewind();
+            if (wasTruncating && replica.Log.RecoveryPoint >= replica.Log.LogEndOffset)
             {
-                replica.Log.Rewind();
-                if (wasTruncating && replica.Log.RecoveryPoint >= replica.Log.LogEndOffset)
-                {
-                    // The checkpoint must precede the next flush, as in Replica.OnLogTruncated.
-                    replica.Shard.Maintenance.WriteRecoveryPoints(replica);
-                }
-
-                Replace(replica, replica.Log, directory);
+                // The checkpoint must precede the next flush, as in Replica.OnLogTruncated.
+                replica.Shard.Maintenance.WriteRecoveryPoints(replica);
             }
         }
         catch (ResourceExhaustedException e)
@@ -349,14 +349,14 @@ public sealed class LocalReplicas
         {
             replica.Log.Fail();
             directory.Health.Failures.Report(FailureKind.Replica, $"{replica.Partition}", e);
-            ReportOffline(replica);
         }
         catch (IOException e)
         {
             directory.Health.Fail($"truncating {replica.Partition}", e);
+            return;
         }
 
-        ReplicaSwitch.End(replica, successor: null);
+        Resume(replica);
     }
 
     // A null configuration keeps the current one. Only the shard knows it, because an earlier change may still be in the shard's queue.
@@ -428,28 +428,42 @@ public sealed class LocalReplicas
         _configs.TryGetValue(topic, out var config) ? config : _configs[topic] = _dependencies.GetConfig(_image, topic);
 
     /// <summary>Creates and publishes the replica of a log, for a partition that is assigned to this node.</summary>
-    internal void Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, long highWatermark, Replica? replaced = null)
+    internal Replica Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, long highWatermark, Replica? replaced = null)
     {
         var index = log.Partition.Partition;
         var partition = _image.Topics.Find(topicId)!.Partitions[index];
         var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
         var shard = directory.Shards.GetShard(topicId, index);
         var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);
-        if (log.Missing is not null)
-        {
-            new IncompleteReplica(replica, this, _dependencies).Start();
-        }
-
+        IncompleteReplica.Watch(replica, this, _dependencies);
         Table.Add(replica);
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         if (replaced is not null)
         {
-            ReplicaSwitch.End(replaced, replica);
             Changed?.Invoke(replaced, false);
         }
 
         Changed?.Invoke(replica, true);
         ReportDirectory(replica);
+        return replica;
+    }
+
+    /// <summary>Brings a suspended replica back online.</summary>
+    internal void Resume(Replica replica)
+    {
+        replica.Shard.Loop.Post(new ActionTask(() => replica.TryRun(replica.Resume)));
+        OnResumed(replica);
+    }
+
+    /// <summary>Announces a replica that is online again, or will be before its shard runs a task that is posted now.</summary>
+    internal void OnResumed(Replica replica)
+    {
+        Changed?.Invoke(replica, true);
+        if (!replica.Log.HasFailedPermanently && _dependencies.Directories.GetDirectory(replica).IsOnline)
+        {
+            ReportDirectory(replica);
+            Assignments.Flush();
+        }
     }
 
     /// <summary>Returns whether the replica is in the table, and the broker is not stopping.</summary>
@@ -462,19 +476,5 @@ public sealed class LocalReplicas
         Remove(topic, index, Incomplete, keepsFiles: true, round);
         _opener.Creations.Add(_image.EndOffset, [new(topic.Name, topic.Id, [index])]);
         round.Done();
-    }
-
-    /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>
-    internal void Replace(Replica old, PartitionLog log, ReplicaDirectory directory)
-    {
-        // A maintenance job can fail while its replica is offline for a rewind or a move.
-        if (log.HasFailedPermanently)
-        {
-            ReportOffline(old);
-            return;
-        }
-
-        Open(old.TopicId, log, directory, old.View.HighWatermark, old);
-        Assignments.Flush();
     }
 }

@@ -73,7 +73,7 @@ public sealed class MirrorLeader : ReplicaExtension
         var view = replica.View;
         var copiedEnd = Math.Min(
             view.LogEndOffset,
-            state.IsLeader && state.ReplicaCount == 1 ? replica.Term.CopiedEndOffset : long.MaxValue
+            state.IsLeader && state.ReplicaCount == 1 && replica.Failure is null ? replica.Term.CopiedEndOffset : long.MaxValue
         );
         var isCompacted = state.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
         return Math.Max(view.FirstDirtyOffset, isCompacted ? Math.Max(view.ActiveSegmentOffset, copiedEnd) : -1);

@@ -11,10 +11,6 @@ public sealed record LeaderTerm(int FirstEpoch, long StartOffset)
     /// <summary>The offset below which records may have been copied from another log, by replication or by a move.</summary>
     public long CopiedEndOffset { get; private init; } = StartOffset;
 
-    /// <summary>Returns whether a change of state begins a term. No other leader fits between two consecutive epochs.</summary>
-    internal static bool Begins(ReplicaState before, ReplicaState after) =>
-        after.IsLeader && (!before.IsLeader || after.LeaderEpoch > before.LeaderEpoch + 1);
-
     /// <summary>Returns this term for a log that was moved or rewound.</summary>
     internal LeaderTerm Continue(long logEndOffset) =>
         new(FirstEpoch, Math.Min(StartOffset, logEndOffset)) { CopiedEndOffset = logEndOffset };

@@ -135,14 +135,12 @@ public sealed class PartitionAppend
     {
         while (Replica!.Switch is { } next)
         {
-            // After a failed write, this batch could overtake the one that was rejected.
-            var hasFailed = Replica.Failure is { Error: ErrorCode.KafkaStorageError };
-            if (!hasFailed && !next.HasEnded)
+            if (!next.HasEnded)
             {
                 return next;
             }
 
-            if (hasFailed || next.Successor is null)
+            if (next.Successor is null)
             {
                 Error = Replica.CheckLeader(-1);
                 break;

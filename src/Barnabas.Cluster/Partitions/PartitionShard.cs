@@ -148,7 +148,7 @@ public sealed class PartitionShard
     }
 
     /// <summary>
-    /// Handles a failed write or truncation. If only a resource is exhausted, just this replica goes offline until its log is rewound.
+    /// Handles a failed write or truncation. If only a resource is exhausted, just this replica is suspended until its log is rewound.
     /// </summary>
     internal void OnWriteFailure(Replica replica, Exception error)
     {
@@ -159,9 +159,10 @@ public sealed class PartitionShard
         }
 
         Health.OnResourceExhausted(exhausted);
-        replica.BeginSwitch().AwaitsRewind = true;
-        TakeOffline(replica, new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
-        rewind(replica);
+        if (replica.TrySuspend(new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message)))
+        {
+            rewind(replica);
+        }
     }
 
     /// <summary>Fails the replica's appends of this turn, which will never be written.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
@@ -36,23 +37,21 @@ public sealed class Replica
     private readonly ParkedAppends _parked = new();
     private readonly ParkedDeletions _deletions;
     private readonly PartitionLog _log;
+    private readonly LeaderState _leader;
     private readonly int _nodeId;
     private ReplicaState _state;
     private ReplicaFailure? _failure;
     private ReplicaSwitch? _switch;
-    private FinalRejections? _finalRejections;
-    private FirstSequences? _firstSequences;
     private LogView _publishedView;
     private long _highWatermark;
     private long _writtenEnd;
     private bool _touched;
-    private bool _isHandingOver;
-    private volatile bool _isRecovering;
+    private bool _hasEnded;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
     /// Takes ownership of an open, recovered log, starting from its checkpointed high watermark. Runs before the replica is visible to
-    /// other threads. A move or a rewind passes the offline replica that this one replaces.
+    /// other threads. A move passes the suspended replica that this one replaces.
     /// </summary>
     internal Replica(
         PartitionShard shard,
@@ -69,42 +68,19 @@ public sealed class Replica
         Followers = new FollowerProgress(this);
         Following = new FollowerAppender(this);
         Flushes = new ReplicaFlushes(this);
-        OnReadFailed = CreateReadListener(log.View.Generation);
         _deletions = new ParkedDeletions(this);
+        _leader = replaced?._leader ?? new LeaderState();
         _log = log;
         _nodeId = nodeId;
         _state = state;
         _log.Config = state.Config;
-        if (replaced is not null)
+        _highWatermark = highWatermark;
+        var beginsTerm = Open();
+        if (replaced is not null && state.IsLeader && !beginsTerm && log.LogEndOffset >= replaced._writtenEnd)
         {
-            // The leader epoch continues, so nothing fences the requests that the replaced replica has sent or rejected.
-            Followers.Inherit(replaced.Followers);
-            _firstSequences = replaced._firstSequences;
-            _finalRejections = replaced._finalRejections;
-            _isHandingOver = replaced._isHandingOver;
-            var end = replaced._writtenEnd;
-            HasInheritedAppends = state.IsLeader && !LeaderTerm.Begins(replaced.State, state) && log.LogEndOffset >= end;
-            if (HasInheritedAppends)
-            {
-                _parked.Inherit(replaced._parked, replaced.Shard.Loop, end);
-            }
+            HasInheritedAppends = true;
+            _parked.Inherit(replaced._parked, replaced.Shard.Loop, replaced._writtenEnd);
         }
-
-        Term =
-            !state.IsLeader ? LeaderTerm.None
-            : replaced is null || LeaderTerm.Begins(replaced.State, state) ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset)
-            : replaced.Term.Continue(log.LogEndOffset);
-        StartEpoch(state);
-        MarkSegmentsIfReplicated();
-        highWatermark = log.Missing is null ? highWatermark : Math.Max(highWatermark, log.View.HighWatermark);
-        _highWatermark = Math.Clamp(highWatermark, log.View.LocalLogStartOffset, log.LogEndOffset);
-        _highWatermark = NextHighWatermark();
-        _writtenEnd = log.LogEndOffset;
-        _publishedView = _log.Publish(_highWatermark);
-        Extensions = Extensions.WithConfigured(this);
-        _isRecovering =
-            state.IsLeader
-            && (replaced is null || LeaderTerm.Begins(replaced.State, state) ? Extensions.MustRecover(state) : replaced._isRecovering);
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -120,11 +96,11 @@ public sealed class Replica
     /// <summary>The partition's state in the metadata. Thread-safe.</summary>
     public ReplicaState State => Volatile.Read(ref _state);
 
-    /// <summary>The current or latest term of leadership. Any thread may read it after <see cref="State"/>.</summary>
-    public LeaderTerm Term { get; private set; }
+    /// <summary>The current or latest term of leadership. Any thread may read it after <see cref="State"/>, while the replica is online.</summary>
+    public LeaderTerm Term => _leader.Term;
 
     /// <summary>Whether this leader serves nothing yet, because an extension is restoring its log. Thread-safe.</summary>
-    public bool IsRecovering => _isRecovering;
+    public bool IsRecovering => State.IsLeader && _leader.IsRecovering;
 
     /// <summary>Whether the log is known to be the one that this replica has last used. Thread-safe.</summary>
     public bool HasKeptFiles => _log.Origin == LogOrigin.Kept;
@@ -138,7 +114,10 @@ public sealed class Replica
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>The switch to a replica that replaces this one, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
+    /// <summary>Whether the replica is offline for good, as opposed to online or suspended. Thread-safe.</summary>
+    public bool HasEnded => Volatile.Read(ref _hasEnded);
+
+    /// <summary>The latest switch of a move, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
     public ReplicaSwitch? Switch => Volatile.Read(ref _switch);
 
     /// <summary>Whether this replica completes the parked appends of the one that it has replaced.</summary>
@@ -149,6 +128,9 @@ public sealed class Replica
 
     /// <summary>The log. Use it only on the shard, or to create immutable inputs for background jobs.</summary>
     internal PartitionLog Log => _log;
+
+    /// <summary>What outlasts a move. Use only on the shard, and change it only while the replica is online.</summary>
+    internal LeaderState Leader => _leader;
 
     /// <summary>The parked fetches that have no session.</summary>
     internal FetchWaiters Waiters { get; } = new();
@@ -176,12 +158,12 @@ public sealed class Replica
     internal bool IsInTurn { get; set; }
 
     /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
-    internal bool DelaysAcks => _isHandingOver || _state.Config.MaxUnflushedRecords != long.MaxValue;
+    internal bool DelaysAcks => _leader.IsHandingOver || _state.Config.MaxUnflushedRecords != long.MaxValue;
 
     // The offset below which acks=1 appends may be acknowledged. During a handover, the high watermark alone is not enough, because it does
     // not advance while the ISR is smaller than min.insync.replicas.
     private long AckedEnd =>
-        _isHandingOver
+        _leader.IsHandingOver
             ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
             : Flushes.StoredEndOffset;
 
@@ -204,7 +186,7 @@ public sealed class Replica
             return leaderEpoch < state.LeaderEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.UnknownLeaderEpoch;
         }
 
-        return state.IsLeader && !_isRecovering ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
+        return state.IsLeader && !_leader.IsRecovering ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
     }
 
     /// <summary>
@@ -220,19 +202,22 @@ public sealed class Replica
             state = before with { Config = state.Config };
         }
 
-        if (LeaderTerm.Begins(before, state))
+        // The log of an offline replica belongs to the thread that rewinds, copies or closes it.
+        var isOnline = _failure is null;
+        if (isOnline && _leader.Apply(state, _log.LogEndOffset))
         {
-            Term = new LeaderTerm(state.LeaderEpoch, _log.LogEndOffset);
-            _isRecovering = Extensions.MustRecover(state);
+            _leader.IsRecovering = Extensions.MustRecover(state);
         }
 
         Volatile.Write(ref _state, state);
-        _isRecovering &= state.IsLeader;
         _log.Config = state.Config;
-        MarkSegmentsIfReplicated();
+        if (isOnline)
+        {
+            ApplyStateToLog(startsEpoch: state.LeaderEpoch != before.LeaderEpoch);
+        }
+
         if (state.LeaderEpoch != before.LeaderEpoch)
         {
-            StartEpoch(state);
             Followers.StartEpoch();
             Following.StartEpoch();
             if (!state.IsLeader || !before.IsLeader || state.LeaderEpoch != before.LeaderEpoch + 1)
@@ -248,12 +233,6 @@ public sealed class Replica
         if (state.LeaderEpoch != before.LeaderEpoch || state.PartitionEpoch != before.PartitionEpoch)
         {
             WakeReaders();
-        }
-
-        if (state.PartitionEpoch != before.PartitionEpoch)
-        {
-            // The proposed ISR is either in this state, or will be rejected for its stale partition epoch.
-            Followers.EndJoining();
         }
 
         Extensions = Extensions.WithConfigured(this);
@@ -281,8 +260,8 @@ public sealed class Replica
         PublishStaged();
         if (_failure is null)
         {
-            Term = new LeaderTerm(Term.FirstEpoch, _log.LogEndOffset);
-            _isRecovering = false;
+            _leader.Term = new LeaderTerm(Term.FirstEpoch, _log.LogEndOffset);
+            _leader.IsRecovering = false;
             Extensions.OnStateChanged(_state);
             WakeReaders();
         }
@@ -309,6 +288,7 @@ public sealed class Replica
                 break;
             case 1:
                 CpuCache.Prefetch(_state, StateBytes);
+                CpuCache.Prefetch(_leader, StateBytes);
                 CpuCache.Prefetch(_log, PartitionLog.PrefetchBytes);
                 break;
             case 2:
@@ -338,7 +318,7 @@ public sealed class Replica
             return;
         }
 
-        if (part.NeedsFinalRejection && !(_finalRejections ??= new FinalRejections()).Admit(part, _log))
+        if (part.NeedsFinalRejection && !_leader.FinalRejections.Admit(part, _log))
         {
             return;
         }
@@ -348,7 +328,7 @@ public sealed class Replica
         if (part.Error == ErrorCode.None)
         {
             Touch();
-            _firstSequences?.OnAppended(part);
+            _leader.OnAppended(part);
             Extensions.OnAppended(part, result);
         }
     }
@@ -359,7 +339,7 @@ public sealed class Replica
     internal bool Park(PartitionAppend part)
     {
         Shard.Loop.CheckOwned();
-        if (_failure is not null && SurvivesFailure(part))
+        if (SurvivesFailure(part))
         {
             // The log belongs to the thread that rewinds it.
             return _parked.TryAdd(part, _state, _highWatermark);
@@ -376,9 +356,9 @@ public sealed class Replica
         return _parked.TryAdd(part, _state, doneEnd);
     }
 
-    /// <summary>Returns whether a part's batch is written, so that the replica that is replacing this one will have it.</summary>
+    /// <summary>Returns whether the replica is suspended and has written the part's batch, which can still be acknowledged.</summary>
     internal bool SurvivesFailure(PartitionAppend part) =>
-        _switch is { HasEnded: false } && part.LastOffset >= 0 && part.LastOffset < _writtenEnd;
+        _failure is not null && !_hasEnded && part.LastOffset >= 0 && part.LastOffset < _writtenEnd;
 
     /// <summary>Cancels a wait. Returns false if the part has already completed.</summary>
     internal bool Unpark(PartitionAppend part) => _parked.Remove(part);
@@ -443,23 +423,25 @@ public sealed class Replica
     public IsrProposal? ProposeIsr()
     {
         Shard.Loop.CheckOwned();
-        if (_isRecovering)
+        if (IsRecovering || _failure is not null)
         {
             return null;
         }
 
         // Every proposal also reports the end of a recovery, which the next leader would otherwise repeat.
-        var hasRecovered =
-            _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_] } && _failure is null && Extensions.MustRecover(_state);
+        var hasRecovered = _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_] } && Extensions.MustRecover(_state);
         return Followers.Propose(_nodeId) ?? (hasRecovered ? new(_state.LeaderEpoch, _state.PartitionEpoch, [(_nodeId, -1)]) : null);
     }
 
-    /// <summary>Called on the shard when the controller has rejected the proposed ISR.</summary>
+    /// <summary>Called on the shard when the controller has rejected the proposed ISR. An offline leader proposes it again later.</summary>
     public void EndProposal()
     {
         Shard.Loop.CheckOwned();
-        Followers.EndJoining();
-        Touch();
+        if (_failure is null)
+        {
+            _leader.Joining = [];
+            Touch();
+        }
     }
 
     /// <inheritdoc cref="MissingRecords.AcceptIfShared"/>
@@ -471,7 +453,7 @@ public sealed class Replica
     public void HandOver(Action replicated)
     {
         Shard.Loop.CheckOwned();
-        _isHandingOver = true;
+        _leader.BeginHandOver();
         if (_failure is not null)
         {
             replicated();
@@ -647,41 +629,89 @@ public sealed class Replica
         _log.Abandon();
     }
 
-    /// <summary>Announces that this replica will go offline to be replaced. Call on the shard.</summary>
+    /// <summary>Makes Produce requests wait, because a move is about to suspend this replica. Call on the shard.</summary>
     internal ReplicaSwitch BeginSwitch()
     {
-        Volatile.Write(ref _switch, _switch ?? new ReplicaSwitch(this, _parked));
-        return _switch;
+        var begun = new ReplicaSwitch(Shard.Loop);
+        Volatile.Write(ref _switch, begun);
+        return begun;
     }
 
     /// <summary>
-    /// Takes the replica offline and fails the waiting requests, except for the appends that await a <see cref="Switch"/>. Call on the
-    /// shard.
+    /// Takes the replica offline, and leaves its log to the caller until <see cref="Resume"/>. Written appends stay parked, and all other
+    /// requests fail. Returns false if the replica is already offline. Call on the shard.
     /// </summary>
-    public void Fail(ReplicaFailure failure)
+    internal bool TrySuspend(ReplicaFailure reason)
     {
         Shard.Loop.CheckOwned();
         if (_failure is not null)
         {
+            return false;
+        }
+
+        Volatile.Write(ref _failure, reason);
+        Shard.FailAppends(this, reason.Error);
+        StopServing(reason.Error);
+        return true;
+    }
+
+    /// <summary>Brings a suspended replica back online, unless it has ended meanwhile. Call on the shard.</summary>
+    internal void Resume()
+    {
+        Shard.Loop.CheckOwned();
+        Check.That(_failure is not null);
+        if (_hasEnded)
+        {
             return;
         }
 
+        if (_log.HasFailedPermanently)
+        {
+            Fail(_failure with { Error = ErrorCode.KafkaStorageError });
+            Shard.Health.ReplicaFailed?.Invoke(this);
+            return;
+        }
+
+        // The failure is cleared last, because other threads must not see a leader that has yet to begin its term.
+        try
+        {
+            Following.StartEpoch();
+            Open();
+        }
+        finally
+        {
+            Volatile.Write(ref _failure, null);
+        }
+
+        Extensions.OnStateChanged(_state);
+        WakeReaders();
+        Touch();
+    }
+
+    /// <summary>Takes the replica offline for good, also if it is suspended, and fails the waiting requests. Call on the shard.</summary>
+    /// <param name="failure">The reason.</param>
+    /// <param name="successor">The replica that a move has put in its place, or null. It may complete the parked appends.</param>
+    public void Fail(ReplicaFailure failure, Replica? successor = null)
+    {
+        Shard.Loop.CheckOwned();
+        if (_hasEnded)
+        {
+            return;
+        }
+
+        Volatile.Write(ref _failure, failure);
+        Volatile.Write(ref _hasEnded, true);
         if (_touched)
         {
             Shard.FailAppends(this, failure.Error);
         }
 
-        Volatile.Write(ref _failure, failure);
-        if (_switch is not { HasEnded: false })
+        if (successor is not { HasInheritedAppends: true })
         {
             _parked.Fail(failure.Error);
         }
 
-        _deletions.Fail(failure.Error);
-        Flushes.Stop();
-        CompleteHandOverIfReplicated();
-        Extensions.OnFailed(failure.Error);
-        WakeReaders();
+        StopServing(failure.Error);
     }
 
     /// <summary>
@@ -718,7 +748,7 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Like <see cref="Fail"/>, but first writes the staged batches, because a new replica object takes over the log. Call on the shard.
+    /// Like <see cref="Fail"/>, but first writes the staged batches, because the log is about to be closed. Call on the shard.
     /// </summary>
     public void Retire(ReplicaFailure failure)
     {
@@ -816,7 +846,7 @@ public sealed class Replica
             return true;
         }
 
-        var firstSequences = _log.HasProducer(part.Header.ProducerId) ? null : _firstSequences ??= new FirstSequences();
+        var firstSequences = _log.HasProducer(part.Header.ProducerId) ? null : _leader.FirstSequences;
         if (part.Check != TransactionCheck.Passed)
         {
             firstSequences?.OnHeld(part);
@@ -876,20 +906,43 @@ public sealed class Replica
         }
     }
 
-    private void MarkSegmentsIfReplicated()
+    // Starts from a log that was opened, copied or rewound. Returns whether the state begins a term.
+    [MemberNotNull(nameof(_publishedView), nameof(OnReadFailed))]
+    private bool Open()
     {
-        if (_state.ReplicaCount > 1 && _failure is null)
+        var beginsTerm = _leader.Apply(_state, _log.LogEndOffset);
+        _leader.Term = _state.IsLeader && !beginsTerm ? Term.Continue(_log.LogEndOffset) : Term;
+        ApplyStateToLog(startsEpoch: true);
+        var highWatermark = _log.Missing is null ? _highWatermark : Math.Max(_highWatermark, _log.View.HighWatermark);
+        _highWatermark = Math.Clamp(highWatermark, _log.View.LocalLogStartOffset, _log.LogEndOffset);
+        _highWatermark = NextHighWatermark();
+        _writtenEnd = _log.LogEndOffset;
+        _publishedView = _log.Publish(_highWatermark);
+        OnReadFailed = CreateReadListener(_publishedView.Generation);
+        Extensions = Extensions.WithConfigured(this);
+        _leader.IsRecovering = beginsTerm ? Extensions.MustRecover(_state) : _leader.IsRecovering;
+        return beginsTerm;
+    }
+
+    private void StopServing(ErrorCode error)
+    {
+        _deletions.Fail(error);
+        Flushes.Stop();
+        CompleteHandOverIfReplicated();
+        Extensions.OnFailed(error);
+        WakeReaders();
+    }
+
+    private void ApplyStateToLog(bool startsEpoch)
+    {
+        if (_state.ReplicaCount > 1)
         {
             _log.MarkSegments();
         }
-    }
 
-    private void StartEpoch(ReplicaState state)
-    {
-        // The log of an offline replica belongs to the thread that rewinds, replaces or closes it.
-        if (state.IsLeader && _failure is null)
+        if (startsEpoch && _state.IsLeader)
         {
-            _log.StartEpoch(state.LeaderEpoch);
+            _log.StartEpoch(_state.LeaderEpoch);
             _log.ForgetHole();
         }
     }

@@ -17,7 +17,8 @@ internal sealed class ReplicaFlushes(Replica replica)
 
     private bool _isRunning,
         _isCounted;
-    private int _journalSyncs;
+    private int _jobs,
+        _journalSyncs;
     private long _journalSyncEnd,
         _nextDirectoryCheckUs;
     private bool _isDue;
@@ -63,7 +64,7 @@ internal sealed class ReplicaFlushes(Replica replica)
         else if (!_isRunning && (includesActive || Log.HasFlushWork))
         {
             _isRunning = true;
-            Log.JobCount++;
+            _jobs++;
             _isDue &= !includesActive;
             SetCounted(isAwaited);
             replica.Shard.Maintenance.Flush(replica, includesActive);
@@ -93,25 +94,25 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>
     /// Whether a job is using the log's files. Such a job could recreate indexes and snapshots that a truncation removes.
     /// </summary>
-    public bool HasJobs => Log.JobCount > 0 || _journalSyncs > 0;
+    public bool HasJobs => _jobs > 0 || _journalSyncs > 0;
 
     /// <summary>Called when a flush completes.</summary>
     public void OnFlushEnded()
     {
         _isRunning = false;
-        Log.JobCount--;
+        _jobs--;
         SetCounted(false);
     }
 
     /// <summary>Counts a segment deletion job, if there is one, and returns it.</summary>
     public DeleteJob? OnDeleteStarted(DeleteJob? job)
     {
-        Log.JobCount += job is null ? 0 : 1;
+        _jobs += job is null ? 0 : 1;
         return job;
     }
 
     /// <summary>Called when a deletion job has renamed its files.</summary>
-    public void OnDeleteEnded() => Log.JobCount--;
+    public void OnDeleteEnded() => _jobs--;
 
     /// <summary>Cancels the flush timer when the log goes offline.</summary>
     public void Stop()

@@ -1,3 +1,5 @@
+using Barnabas.Log;
+
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
@@ -6,7 +8,8 @@ namespace Barnabas.Cluster.Partitions;
 /// </summary>
 /// <param name="LeaderEpoch">The leader epoch when verification began.</param>
 /// <param name="EndOffset">The log end offset when verification began.</param>
-public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
+/// <param name="Generation">The log's generation, because a rewind reuses offsets and forgets those of earlier markers.</param>
+public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset, LogGeneration? Generation)
 {
     /// <summary>
     /// Creates the guard for verifying a producer. Returns null if its transaction is already open on the partition and needs no
@@ -17,16 +20,18 @@ public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
         replica.Shard.Loop.CheckOwned();
         return replica.Log.GetTransactionState(producerId, epoch).IsOpen
             ? null
-            : new TransactionGuard(replica.State.LeaderEpoch, replica.Log.LogEndOffset);
+            : new TransactionGuard(replica.State.LeaderEpoch, replica.Log.LogEndOffset, replica.View.Generation);
     }
 
     /// <summary>
-    /// Whether the leader epoch is unchanged and none of the producer's transactions has ended since the guard was created.
+    /// Whether the epoch and generation are unchanged, and none of the producer's transactions has ended since the guard was created.
     /// </summary>
     public bool IsValid(Replica replica, long producerId)
     {
         replica.Shard.Loop.CheckOwned();
-        return LeaderEpoch == replica.State.LeaderEpoch && replica.Log.GetTransactionState(producerId, -1).MarkerOffset < EndOffset;
+        return LeaderEpoch == replica.State.LeaderEpoch
+            && Generation == replica.View.Generation
+            && replica.Log.GetTransactionState(producerId, -1).MarkerOffset < EndOffset;
     }
 }
 

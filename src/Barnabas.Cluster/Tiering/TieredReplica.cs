@@ -230,10 +230,15 @@ public sealed class TieredReplica : RemoteLog
     {
         _timer.Cancel();
         ResolveFailedDownload();
-        _refresh.Stop();
         _recovery?.Stop();
-        _truncation?.Stop();
-        Array.ForEach(_tasks, task => task.Stop());
+
+        // The tasks treat a suspension like any other time in which the replica does not lead.
+        if (Replica.HasEnded)
+        {
+            _refresh.Stop();
+            _truncation?.Stop();
+            Array.ForEach(_tasks, task => task.Stop());
+        }
     }
 
     /// <summary>Returns the current ranges without the <see cref="Damaged"/> copies.</summary>

@@ -15,7 +15,7 @@ public sealed class LogCompaction
     private SwapJob? _swap;
     private int _truncations;
 
-    // A job can outlast a replica that a rewind replaces, and a second job would overwrite its files. The job's thread clears this.
+    // A second job would overwrite the files of the first. The job's thread clears this.
     private volatile bool _hasJob;
 
     internal LogCompaction(PartitionLog log, SegmentWriter writer, FlushBacklog backlog, LoadedLog loaded)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -174,9 +175,9 @@ public sealed class LocalMoves
 
         // The source directory's count decreases when the old files are deleted.
         move.To.PartitionCount -= result.Log is null ? 1 : 0;
-        var hasMoved = !result.IsStopped && EndMove(move, result.Log);
-        ReplicaSwitch.EndMove(move.Source);
-        if (hasMoved)
+        var next = result.IsStopped ? null : EndMove(move, result.Log);
+        EndSwitch(move, next);
+        if (next is not null && next != move.Source)
         {
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var old = move.Source;
@@ -211,13 +212,11 @@ public sealed class LocalMoves
         }
     }
 
-    // Returns whether the replica has left its old directory.
-    private bool EndMove(ReplicaMove move, PartitionLog? log)
+    // Returns the replica that continues the partition, or null if none does.
+    private Replica? EndMove(ReplicaMove move, PartitionLog? log)
     {
         var old = move.Source;
-
-        // A rewind replaces the replica but keeps its log.
-        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition) is not { } current || current.Log != old.Log)
+        if (_replicas.Table.Find(old.TopicId, old.Partition.Partition) != old)
         {
             // The topic was deleted during the move.
             log?.Abandon();
@@ -226,42 +225,62 @@ public sealed class LocalMoves
                 move.To.PartitionCount--;
                 _disposal.Discard(move.To, new PartitionDirectory(log.Partition, old.TopicId, log.DirectoryPath));
             }
-        }
-        else if (log is not null)
-        {
-            old.Log.Abandon();
-            _replicas.Replace(old, log, move.To);
-            _disposal.Keep(move.To, log);
-            return true;
-        }
-        else
-        {
-            _disposal.Keep(move.From, old.Log);
-            if (move.LastActiveStage >= MoveStage.Assigning)
-            {
-                RestoreSource(move, current);
-            }
+
+            return null;
         }
 
-        return false;
+        if (log is null)
+        {
+            return TryRestoreSource(move) ? old : null;
+        }
+
+        old.Log.Abandon();
+        var successor = _replicas.Open(old.TopicId, log, move.To, old.View.HighWatermark, old);
+        _replicas.Assignments.Flush();
+        _disposal.Keep(move.To, log);
+        return successor;
     }
 
-    private void RestoreSource(ReplicaMove move, Replica current)
+    private bool TryRestoreSource(ReplicaMove move)
     {
+        _disposal.Keep(move.From, move.Source.Log);
+        if (move.LastActiveStage < MoveStage.Assigning)
+        {
+            return true;
+        }
+
         if (move.Source.Log.HasFailedPermanently)
         {
-            _replicas.ReportOffline(current);
-            return;
+            _replicas.ReportOffline(move.Source);
+            return false;
         }
 
         // The image may not name the destination yet, so it cannot show whether this report is needed.
         _replicas.Assignments.Add(move.Source, move.From, move.To.Id);
-        if (move.LastActiveStage == MoveStage.Frozen && move.From.IsOnline)
+        if (move.LastActiveStage == MoveStage.Frozen)
         {
-            _replicas.Replace(move.Source, move.Source.Log, move.From);
+            _replicas.Resume(move.Source);
         }
 
         _replicas.Assignments.Flush();
+        return true;
+    }
+
+    private static void EndSwitch(ReplicaMove move, Replica? next)
+    {
+        var source = move.Source;
+        var successor = next == source ? null : next;
+        source.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                if (next != source && source.Failure is { } failure)
+                {
+                    source.Fail(failure, successor);
+                }
+
+                source.Switch?.End(successor);
+            })
+        );
     }
 
     private void Publish() => Volatile.Write(ref _published, [.. _running.Values]);

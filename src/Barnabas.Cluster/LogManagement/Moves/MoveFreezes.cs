@@ -5,7 +5,7 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>
-/// Takes replicas offline for the final copy of their moves. It freezes one at a time and pauses the other moves, because a Produce request
+/// Suspends replicas for the final copy of their moves. It freezes one at a time and pauses the other moves, because a Produce request
 /// waits until none of its partitions is frozen. Owned by the loop of <see cref="ReplicaMoves"/>.
 /// </summary>
 internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
@@ -54,7 +54,7 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
                 move.Source.BeginSwitch().WhenEnded(shard, () => AfterRequests(loop, Release));
 
                 // A request that has not seen the switch posts its appends before its loop runs another task.
-                AfterRequests(shard, () => frozen(Retire(move)));
+                AfterRequests(shard, () => frozen(move.Stage != MoveStage.Ended && Suspend(move)));
             })
         );
 
@@ -81,14 +81,12 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
         }
     }
 
-    private static bool Retire(ReplicaMove move)
+    // A replica that is already offline, or whose final writes fail, may be incomplete.
+    private static bool Suspend(ReplicaMove move)
     {
-        // The appends of this turn must be parked before the new replica can report their results.
+        // The appends of this turn must be written and parked before the new replica can report their results.
         move.Source.Shard.EndTurn();
-
-        // A replica that is already offline, or whose final writes fail, may be incomplete.
-        var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
-        move.Source.Retire(moves);
-        return ReferenceEquals(move.Source.Failure, moves);
+        move.Source.PublishStaged();
+        return move.Source.TrySuspend(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}"));
     }
 }

@@ -10,7 +10,7 @@ public delegate ReplicaExtension? ReplicaExtensionFactory(Replica replica);
 
 /// <summary>
 /// What a feature attaches to one replica, on the leader and on the followers. It stays attached if the topic stops using the feature.
-/// A replica that replaces another, after a move or a rewind, gets new extensions. Owned by the replica's shard.
+/// The replica at the destination of a move gets new extensions. Owned by the replica's shard.
 /// </summary>
 public abstract class ReplicaExtension
 {
@@ -28,7 +28,7 @@ public abstract class ReplicaExtension
     /// </summary>
     public virtual bool MustRecover(ReplicaState state) => false;
 
-    /// <summary>Called when the partition's state or configuration changes, and once on attachment.</summary>
+    /// <summary>Called when the partition's state or configuration changes, on attachment, and when a suspension ends.</summary>
     public abstract void OnStateChanged(ReplicaState state);
 
     /// <summary>
@@ -58,6 +58,6 @@ public abstract class ReplicaExtension
     /// <summary>Returns whether the leader's log may have a gap at this offset before the records after it are committed.</summary>
     public virtual bool AllowsUncommittedGap(long offset) => false;
 
-    /// <summary>Called when the replica goes offline, which includes its removal and its replacement.</summary>
+    /// <summary>Called when the replica is suspended, and when it <see cref="Replica.HasEnded"/>, as after a removal or a move.</summary>
     public virtual void OnFailed(ErrorCode error) { }
 }

@@ -249,29 +249,28 @@ public sealed class LogMaintenance
     private void OnJobFailed(PartitionLog log, Exception error)
     {
         var replica = _replicas().FirstOrDefault(each => each.Log == log);
-        if (replica is { Failure: null })
+        if (replica is { HasEnded: false })
         {
-            replica.Shard.Loop.Post(
-                new ActionTask(() =>
-                {
-                    if (replica.Failure is null)
-                    {
-                        replica.Shard.OnFailure(replica, error);
-                    }
-                    else
-                    {
-                        // Another replica may have taken over the log meanwhile.
-                        OnJobFailed(log, error);
-                    }
-
-                    log.Fail();
-                })
-            );
+            replica.Shard.Loop.Post(new ActionTask(() => Fail(replica)));
         }
         else if (replica is not null)
         {
+            Fail(replica);
+        }
+
+        // A suspended replica finds the failed log when it resumes.
+        void Fail(Replica failed)
+        {
+            if (failed.Failure is null)
+            {
+                failed.Shard.OnFailure(failed, error);
+            }
+            else
+            {
+                _disk.Health.Failures.Report(FailureKind.Replica, $"{log.Partition}", error);
+            }
+
             log.Fail();
-            _disk.Health.Failures.Report(FailureKind.Replica, $"{log.Partition}", error);
         }
     }
 

@@ -22,27 +22,14 @@ internal sealed class FollowerProgress(Replica replica)
     // No event reaches a partition when a broker outside its ISR is fenced, so a wait for that broker is reconsidered this often.
     private const long RecheckUs = 100_000;
 
-    // Copy-on-write, so that any thread may read them.
+    // Copy-on-write, so that any thread may read it.
     private Follower[] _followers = [];
-    private JoiningFollower[] _joining = [];
     private ActionTimer? _waiting;
 
-    /// <summary>
-    /// Takes over the proposed followers of the offline replica that this one replaces, because the controller may have added them to the
-    /// ISR and could elect them.
-    /// </summary>
-    public void Inherit(FollowerProgress replaced) =>
-        _joining = [.. Volatile.Read(ref replaced._joining).Where(follower => follower.PartitionEpoch == replica.State.PartitionEpoch)];
+    private JoiningFollower[] Joining => replica.Leader.Joining;
 
     /// <summary>Clears all progress at the start of a leader epoch.</summary>
-    public void StartEpoch()
-    {
-        Volatile.Write(ref _followers, []);
-        EndJoining();
-    }
-
-    /// <summary>Called when the proposed ISR has been accepted or rejected.</summary>
-    public void EndJoining() => Volatile.Write(ref _joining, []);
+    public void StartEpoch() => Volatile.Write(ref _followers, []);
 
     /// <summary>
     /// Records a fetch, which confirms that the follower has everything below <paramref name="fetchOffset"/>, unless its log diverges or is
@@ -142,8 +129,7 @@ internal sealed class FollowerProgress(Replica replica)
             return false;
         }
 
-        var joining = new JoiningFollower(followerId, GetBrokerEpoch(followerId), replica.State.PartitionEpoch);
-        Volatile.Write(ref _joining, [.. _joining.Where(other => other.Id != followerId), joining]);
+        replica.Leader.Joining = [.. Joining.Where(other => other.Id != followerId), new(followerId, GetBrokerEpoch(followerId))];
         return true;
     }
 
@@ -182,7 +168,7 @@ internal sealed class FollowerProgress(Replica replica)
             end = id == leaderId ? end : Math.Min(end, GetEndOffset(id));
         }
 
-        foreach (var follower in _joining)
+        foreach (var follower in Joining)
         {
             end = Math.Min(end, GetEndOffset(follower.Id));
         }
@@ -197,7 +183,7 @@ internal sealed class FollowerProgress(Replica replica)
     public IsrProposal? Propose(int leaderId)
     {
         var state = replica.State;
-        if (!state.IsLeader || replica.Failure is not null)
+        if (!state.IsLeader)
         {
             return null;
         }
@@ -213,12 +199,12 @@ internal sealed class FollowerProgress(Replica replica)
 
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
         var staying = state.Isr.Except(lagging).Select(id => (id, GetBrokerEpoch(id)));
-        return lagging.Count + _joining.Length == 0
+        return lagging.Count + Joining.Length == 0
             ? null
             : new IsrProposal(
                 state.LeaderEpoch,
                 state.PartitionEpoch,
-                [.. staying, .. _joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]
+                [.. staying, .. Joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]
             );
     }
 
@@ -330,9 +316,6 @@ internal sealed class FollowerProgress(Replica replica)
 
     private long GetBrokerEpoch(int followerId) => Find(followerId)?.Epoch ?? -1;
 
-    /// <summary>A follower that the leader has proposed for the ISR, with the epochs of that proposal.</summary>
-    private readonly record struct JoiningFollower(int Id, long BrokerEpoch, int PartitionEpoch);
-
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its offsets and its epoch.</summary>
     private sealed class Follower(int id)
     {
@@ -406,6 +389,9 @@ internal sealed class FollowerProgress(Replica replica)
         }
     }
 }
+
+/// <summary>A follower that the leader has proposed for the ISR, with the broker epoch of that proposal. Immutable.</summary>
+internal readonly record struct JoiningFollower(int Id, long BrokerEpoch);
 
 /// <summary>An ISR change that a leader proposes. Immutable.</summary>
 /// <param name="LeaderEpoch">The leader epoch.</param>

@@ -62,7 +62,7 @@ public sealed class ShortageTests : IDisposable
         var old = _fixture.Find()!;
         MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump();
-        Assert.NotSame(old, _fixture.Find());
+        Assert.Null(old.Failure);
         Assert.Equal(0, checkpoints);
     }
 
@@ -85,14 +85,14 @@ public sealed class ShortageTests : IDisposable
     }
 
     [Fact]
-    public void Rewound_replica_does_not_truncate_while_a_job_of_its_predecessor_waits()
+    public void Rewound_replica_does_not_truncate_while_an_earlier_job_waits()
     {
         _fixture.CreateTopic("t");
         _fixture.Fill(4);
         var old = _fixture.Find()!;
         MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump(all: false);
-        Assert.NotSame(old, _fixture.Find());
+        Assert.Null(old.Failure);
         Assert.False(_fixture.Find()!.PrepareTruncation());
         _fixture.Pump();
         Assert.True(_fixture.Find()!.PrepareTruncation());

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication.IsrTracking;
@@ -9,7 +10,7 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>Checks that a leader's decisions in its current epoch survive a move between log directories.</summary>
+/// <summary>Checks that a leader's decisions in its current epoch survive a move between log directories, and a rewind.</summary>
 public sealed class MovedLeaderTests : IDisposable
 {
     private readonly MovesFixture _fixture = new();
@@ -52,6 +53,69 @@ public sealed class MovedLeaderTests : IDisposable
         _fixture.Publish(Records.Change(_topic, 0, change => change.Isr = [1]));
         _fixture.Pump();
         Assert.Equal(2, _fixture.Find()!.View.HighWatermark);
+    }
+
+    [Fact]
+    public void Late_rejection_for_the_source_does_not_end_a_proposal_of_its_successor()
+    {
+        var source = _fixture.Find()!;
+        MoveDuring(() => { });
+        ProposeFollower();
+        MovesFixture.OnShard(source, source.EndProposal);
+        OnLeader(leader => leader.Touch());
+        Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
+    }
+
+    [Fact]
+    public void Late_state_of_the_source_does_not_end_a_proposal_of_its_successor()
+    {
+        var source = _fixture.Find()!;
+        MoveDuring(() => { });
+        ProposeFollower();
+        MovesFixture.OnShard(source, () => source.UpdateState(source.State with { PartitionEpoch = 100 }));
+        OnLeader(leader => leader.Touch());
+        Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
+    }
+
+    [Fact]
+    public void Rewound_leader_keeps_its_proposal_and_the_positions_of_its_followers()
+    {
+        ProposeFollower();
+        OnLeader(FillDisk);
+        var leader = _fixture.Find()!;
+        Assert.Equal((null, 1, 1), (leader.Failure, leader.View.HighWatermark, leader.Followers.GetEndOffset(2)));
+    }
+
+    [Fact]
+    public void Replica_that_is_elected_before_its_rewind_begins_its_term_afterwards()
+    {
+        ChangeLeader(-1);
+        OnLeader(replica =>
+        {
+            FillDisk(replica);
+            replica.UpdateState(replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 2 });
+        });
+        var leader = _fixture.Find()!;
+        Assert.Equal((ErrorCode.None, new LeaderTerm(2, 1), 2), (leader.CheckLeader(2), leader.Term, leader.View.Epochs.Latest));
+    }
+
+    // The rewind frees an offset below the guard's, which the marker of the verified transaction could then take.
+    [Fact]
+    public void Transaction_that_was_verified_before_a_rewind_is_verified_again()
+    {
+        TransactionGuard? guard = null;
+        var part = new PartitionAppend();
+        part.ReplaceBatch(LogFixture.Batch(1, new BatchOptions()));
+        OnLeader(leader =>
+        {
+            leader.Append(part);
+            guard = TransactionGuard.Create(leader, producerId: 5, epoch: 0);
+            _fixture.Disk.Before = (_, _) => throw new DiskFullException("no space", 28);
+            leader.PublishStaged();
+            _fixture.Disk.Before = null;
+        });
+        OnLeader(leader => Assert.Equal((1, false), (leader.Log.LogEndOffset, guard!.Value.IsValid(leader, producerId: 5))));
+        part.Reset();
     }
 
     [Fact]
@@ -125,6 +189,8 @@ public sealed class MovedLeaderTests : IDisposable
         OnLeader(leader => proposal = leader.ProposeIsr());
         Assert.Equal([(1, -1), (2, long.MaxValue)], proposal?.Isr);
     }
+
+    private static void FillDisk(Replica replica) => replica.TryRun(() => throw new DiskFullException("no space", 28));
 
     private void ChangeLeader(int leaderId)
     {

@@ -13,7 +13,7 @@ using Produced = Barnabas.Tests.Cluster.Partitions.ReplicaFixture.Produced;
 
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
-/// <summary>Tests the appends that wait for a follower while a move or a rewind replaces their leader.</summary>
+/// <summary>Tests the appends that wait for a follower while a move or a rewind suspends their leader.</summary>
 public sealed class ReplicaSwitchTests : IDisposable
 {
     private const int TimeoutMs = 2 * ReplicaSwitch.MaxDurationMs;
@@ -114,23 +114,32 @@ public sealed class ReplicaSwitchTests : IDisposable
     {
         var append = Append();
         var old = Leader;
-        var requests = BeginSwitch();
+        BeginSwitch().Pump();
         if (isDeleted)
         {
             _fixture.DeleteTopic(_topic);
-            _fixture.Pump();
         }
         else
         {
             _fixture.StopMoves();
         }
 
-        requests.Pump();
         _fixture.Pump();
         Assert.Equal(old.Failure!.Error, append.Result);
         var part = new PartitionAppend { Replica = old };
         Assert.Null(part.FollowSwitches());
         Assert.Equal(old.Failure.Error, part.Error);
+    }
+
+    [Fact]
+    public void Move_that_stops_before_its_suspension_leaves_the_leader_online()
+    {
+        var append = Append();
+        var requests = BeginSwitch();
+        _fixture.StopMoves();
+        requests.Pump();
+        Fetch(1);
+        Assert.Equal((ErrorCode.None, null), (append.Result, Leader.Failure));
     }
 
     [Fact]
@@ -189,10 +198,6 @@ public sealed class ReplicaSwitchTests : IDisposable
         Assert.Null(written.Result);
         Fetch(1);
         Assert.Equal(ErrorCode.None, written.Result);
-
-        var late = new PartitionAppend { Replica = old };
-        Assert.Null(late.FollowSwitches());
-        Assert.Equal(ErrorCode.KafkaStorageError, late.Error);
     }
 
     [Fact]
@@ -211,7 +216,7 @@ public sealed class ReplicaSwitchTests : IDisposable
             })
         );
         _fixture.Pump();
-        Assert.NotSame(old, Leader);
+        Assert.Null(old.Failure);
         Assert.Null(written.Result);
         Fetch(1);
         Assert.Equal(ErrorCode.None, written.Result);
@@ -286,13 +291,35 @@ public sealed class ReplicaSwitchTests : IDisposable
     }
 
     [Fact]
-    public void Move_whose_source_was_rewound_restores_that_source()
+    public void Move_continues_after_a_rewind_of_its_source()
+    {
+        _fixture.Fill(3);
+        var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
+        MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
+        _fixture.Pump();
+        _fixture.Respond();
+        AssertMoves(records: 3);
+    }
+
+    [Fact]
+    public void Append_fails_if_its_topic_is_deleted_before_the_rewind()
+    {
+        var (append, old) = (Append(), Leader);
+        _fixture.DeleteTopic(_topic);
+        MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
+        _fixture.Pump();
+        Assert.Equal((ErrorCode.UnknownTopicOrPartition, true), (append.Result, old.HasEnded));
+    }
+
+    [Fact]
+    public void Canceled_move_restores_a_source_that_was_rewound()
     {
         var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
         MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump();
-        Assert.NotSame(old, Leader);
+        Assert.Null(old.Failure);
         _fixture.ReportedAssignments.Clear();
+        _fixture.InProgress.Single().Cancel();
         _fixture.Respond();
         _fixture.Advance(1);
         Assert.False(File.Exists(Path.Join(Leader.Log.DirectoryPath, MoveMarker.FileName)));
