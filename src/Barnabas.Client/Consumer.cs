@@ -183,7 +183,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         int concurrency,
         Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
         CancellationToken cancel = default
-    ) => HandleAsync(handle, concurrency, failed, drainMs: 0, stop: CancellationToken.None, abort: cancel);
+    ) => HandleAsync(handle, concurrency, failed, detachesFailures: false, drainMs: 0, stop: CancellationToken.None, abort: cancel);
 
     /// <inheritdoc/>
     public void Seek(TopicPartition partition, long offset)
@@ -294,12 +294,14 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     /// <summary>
     /// Processes records until <paramref name="stop"/> is canceled. It then finishes the records that precede a started one, for about
-    /// <paramref name="drainMs"/> at most. Only <paramref name="abort"/> cancels the running handlers.
+    /// <paramref name="drainMs"/> at most. Only <paramref name="abort"/> cancels the running handlers. See also
+    /// <see cref="RecordDispatcher{TKey, TValue}.DetachesFailures"/>.
     /// </summary>
     internal async Task HandleAsync(
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         int concurrency,
         Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
+        bool detachesFailures,
         long drainMs,
         CancellationToken stop,
         CancellationToken abort
@@ -318,7 +320,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         {
             var reader = CreateReader(reading.Token, ReadMode.Handlers, scheduler);
             await using var _ = reader.ConfigureAwait(false);
-            await new RecordDispatcher<TKey, TValue>(_core, scheduler, handle, failed, concurrency)
+            await new RecordDispatcher<TKey, TValue>(_core, scheduler, handle, failed, concurrency) { DetachesFailures = detachesFailures }
                 .RunAsync(reader, aborting)
                 .ConfigureAwait(false);
         }

@@ -452,6 +452,8 @@ public sealed class BarnabasBuilder
     {
         var (keys, values) = CreateLookups<TKey, TValue>();
 
+        _services.TryAddSingleton<RetryTopicReaders>();
+
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
         {
@@ -468,7 +470,8 @@ public sealed class BarnabasBuilder
             var forwarder = new FailedRecordForwarder(_serdes.Configuration, options, groupId, sendsOutcomes, logger);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             health.Add(forwarder);
-            return new HostedConsumer(topic, options, createHandlers(services, deserializer, forwarder), forwarder, health, logger);
+            var (handlers, readers) = (createHandlers(services, deserializer, forwarder), services.GetRequiredService<RetryTopicReaders>());
+            return new HostedConsumer(topic, options, handlers, forwarder, readers, health, logger);
         });
         return _root;
     }

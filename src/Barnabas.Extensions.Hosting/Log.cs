@@ -84,6 +84,14 @@ internal static partial class Log
     [LoggerMessage(17, LogLevel.Warning, "{Partition} at offset {Offset} cannot be deserialized yet. The consumer retries")]
     public static partial void NotPrepared(ILogger logger, string partition, long offset, Exception error);
 
+    [LoggerMessage(
+        18,
+        LogLevel.Warning,
+        "Group {GroupId} handles a record of {RetryTopic} that first failed in group {OriginGroupId} and topic {OriginTopic}. If another "
+            + "application uses this retry topic, its records reach the wrong handler; give each consumer its own retry topics"
+    )]
+    public static partial void ForeignRetry(ILogger logger, string? groupId, string retryTopic, string originGroupId, string originTopic);
+
     [LoggerMessage(30, LogLevel.Warning, "The consumer {GroupId} cannot write to {Topic}: {Problem}")]
     public static partial void CannotForward(ILogger logger, string? groupId, string topic, string problem);
 

@@ -15,6 +15,7 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
+        Group = Prefix + "group",
         Error = Prefix + "error",
         Retries = Prefix + "retries";
     private const int MaxMessageChars = 1000;
@@ -52,6 +53,10 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
     /// <summary>Returns how often a record from the retry topic of a backoff has passed through the schedule topic.</summary>
     public static int GetRetries(RawRecord record) => Math.Min(CheckHeaders.ReadNumber(record.Headers, Retries) ?? 1, int.MaxValue - 1);
 
+    /// <summary>Returns the group and the topic in which a forwarded record first failed, or null if it lacks those headers.</summary>
+    public static (string GroupId, string Topic)? FindOrigin(RawRecord record) =>
+        (FindText(record, Group), FindText(record, Topic)) is ({ } groupId, { } topic) ? (groupId, topic) : null;
+
     /// <summary>Starts checking in the background that the consumer can write its topics.</summary>
     public void Start() => _check?.Start();
 
@@ -86,6 +91,9 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
         await (_check?.DisposeAsync() ?? default).ConfigureAwait(false);
         await (_producers?.DisposeAsync() ?? default).ConfigureAwait(false);
     }
+
+    private static string? FindText(RawRecord record, string name) =>
+        Array.FindLast(record.Headers.ToArray(), header => header.Key == name).Value is { } value ? Encoding.UTF8.GetString(value) : null;
 
     private static async Task ScheduleAsync(
         Producer<byte[]?, byte[]?> producer,
@@ -154,14 +162,16 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
     private List<KeyValuePair<string, byte[]?>> CreateHeaders(RawRecord record, Exception error, int failures, int retries)
     {
         var headers = record.Headers.ToArray().ToList();
-        if (!headers.Exists(header => header.Key == Topic))
+
+        // A record from a retry or dead-letter topic keeps its original position. One that was replayed to its topic has a new one.
+        if (FindText(record, Topic) is not { } origin || origin == record.Topic)
         {
-            // A record from a retry topic keeps the headers that name its original position.
+            headers.RemoveAll(header => header.Key.StartsWith(Prefix, StringComparison.Ordinal));
             headers.Add(CreateHeader(Topic, record.Topic));
             headers.Add(CreateHeader(Prefix + "partition", record.Partition.Partition));
             headers.Add(CreateHeader(Prefix + "offset", record.Offset));
             headers.Add(CreateHeader(Prefix + "timestamp", record.TimestampMs));
-            headers.Add(CreateHeader(Prefix + "group", _groupId));
+            headers.Add(CreateHeader(Group, _groupId));
         }
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.

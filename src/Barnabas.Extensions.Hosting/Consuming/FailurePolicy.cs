@@ -1,10 +1,11 @@
 using Barnabas.Base.Failures;
 using Barnabas.Client;
+using Barnabas.Client.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Decides whether a failed record is retried or forwarded to another topic. Immutable.</summary>
+/// <summary>Decides whether a failed record is retried or forwarded to another topic. Safe on any thread.</summary>
 /// <param name="options">The attempt limit and the delays.</param>
 /// <param name="isRetryTopic">Whether the record comes from a retry topic, where it gets one attempt.</param>
 /// <param name="nextTopic">The topic for records whose attempts are exhausted, or null.</param>
@@ -22,6 +23,12 @@ internal sealed class FailurePolicy(
 {
     /// <summary>The number of failures at which a record degrades the health check. Fewer failures count as transient.</summary>
     private const int StuckAfterFailures = 3;
+
+    /// <summary>How long a forward may take before it degrades the health check. It fails only at the delivery timeout.</summary>
+    private static readonly TimeSpan SlowForward = TimeSpan.FromSeconds(10);
+
+    /// <summary>Why the latest failed forward failed.</summary>
+    private volatile string? _forwardingError;
 
     /// <summary>Whether a record that fails with this error gets no further attempt, because of the record's own content.</summary>
     public bool IsPermanent(Exception error) =>
@@ -53,6 +60,12 @@ internal sealed class FailurePolicy(
         var backoff = options.Backoff;
         var retries = backoff is not null && isRetryTopic ? FailedRecordForwarder.GetRetries(record) : 0;
         topic = retries >= backoff?.MaxRetries ? options.DeadLetterTopic ?? topic : topic;
+        using var slow = ClientPlatform.Current.Time.CreateTimer(
+            _ => health.ReportStuck(record, $"its forward to {topic} has not been acknowledged yet"),
+            null,
+            SlowForward,
+            Timeout.InfiniteTimeSpan
+        );
         try
         {
             if (topic == backoff?.ScheduleTopic)
@@ -78,6 +91,7 @@ internal sealed class FailurePolicy(
         catch (BarnabasException sendError)
         {
             Log.NotSentOn(logger, record.Partition.ToString(), record.Offset, topic, sendError);
+            _forwardingError = $"it cannot be forwarded to {topic}: {sendError.Message}";
             return false;
         }
     }
@@ -98,10 +112,16 @@ internal sealed class FailurePolicy(
             Log.BatchFailed(logger, count, record.Partition.ToString(), record.Offset, failures, delayMs, error);
         }
 
-        if (error is RejectRecordException)
+        if (count == 1 && FindNextTopic(error, failures) is not null)
         {
-            var obstacle = options.DeadLetterTopic is { } topic ? $"it cannot be forwarded to {topic}" : "DeadLetterTopic is not set";
-            health.ReportStuck(record, $"the handler rejected it, but {obstacle}: {error.Message}");
+            health.ReportStuck(
+                record,
+                $"{(error is RejectRecordException ? "the handler rejected it" : "it has failed")}, but {_forwardingError}"
+            );
+        }
+        else if (error is RejectRecordException)
+        {
+            health.ReportStuck(record, $"the handler rejected it, but DeadLetterTopic is not set: {error.Message}");
         }
         else if (failures >= Math.Min(options.MaxAttempts, StuckAfterFailures))
         {

@@ -25,6 +25,9 @@ internal sealed class ForwardingProducers : IAsyncDisposable
         _common = settings.Common is { } common ? new(common, settings) : null;
     }
 
+    /// <summary>Whether dead letters go to the consumer's own address, if their topic exists there.</summary>
+    public bool HasConsumerAddress => _preferred.HasConsumerAddress;
+
     private IEnumerable<ForwardingRoute> Routes => new[] { _preferred, _consumer, _common }.OfType<ForwardingRoute>().Distinct();
 
     /// <summary>Runs a send with the producer for its topic.</summary>

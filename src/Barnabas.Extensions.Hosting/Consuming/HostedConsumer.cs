@@ -12,6 +12,7 @@ internal sealed class HostedConsumer(
     HandlingOptions options,
     Handlers handlers,
     FailedRecordForwarder forwarder,
+    RetryTopicReaders readers,
     BarnabasHealthCheck health,
     ILogger logger
 ) : HostedReader
@@ -19,9 +20,23 @@ internal sealed class HostedConsumer(
     private const string HangReason = "its handler ignores the cancellation token and does not return";
 
     private readonly List<HandlingLoop> _loops = [];
+    private readonly RetryTopicReader _reader = readers.Add(
+        new(
+            options.Consumer.BootstrapServers,
+            options.Consumer.GroupId,
+            SplitTopics(topics, options.Consumer.GroupId),
+            [.. GetRetryTopics(options).Select(retry => retry.Topic)],
+            handlers.Record
+        )
+    );
+
+    // Each loop has its own workers, so several loops share these slots to stay within the limit.
+    private SemaphoreSlim? _slots;
 
     /// <summary>The loops, which exist once the consumer has started.</summary>
     public IReadOnlyList<HandlingLoop> Loops => _loops;
+
+    private int Concurrency => handlers.Batch is null ? options.Concurrency : 1;
 
     /// <summary>Splits a comma-separated list of topics.</summary>
     /// <exception cref="ArgumentException">The list is empty.</exception>
@@ -38,8 +53,10 @@ internal sealed class HostedConsumer(
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout!.Value, TimeSpan.Zero);
-        var names = SplitTopics(topics, options.Consumer.GroupId);
+        var (names, retryTopics) = (_reader.Topics, GetRetryTopics(options));
         options.Backoff?.Validate(options, names);
+        RejectForwardingCycle();
+        _slots = retryTopics.Count > 0 ? new SemaphoreSlim(Concurrency) : null;
 
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
         options.Consumer.EnableAutoCommit = true;
@@ -52,7 +69,6 @@ internal sealed class HostedConsumer(
 
         // A retry topic has only this group's unfinished records, including those that arrived before its first committed offset.
         options.Consumer.OffsetReset = OffsetReset.Earliest;
-        var retryTopics = options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
         for (var i = 0; i < retryTopics.Count; i++)
         {
             var (topic, delay) = retryTopics[i];
@@ -73,6 +89,23 @@ internal sealed class HostedConsumer(
         await forwarder.DisposeAsync().ConfigureAwait(false);
     }
 
+    private static IList<RetryTopic> GetRetryTopics(HandlingOptions options) =>
+        options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
+
+    private void RejectForwardingCycle()
+    {
+        var deadLetterTopic =
+            options.DeadLetterTopic is { } topic && forwarder.Producers.HasConsumerAddress ? [topic] : Array.Empty<string>();
+        string[] stages = [.. _reader.Topics.Distinct(), .. _reader.RetryTopics, .. deadLetterTopic];
+        if (stages.CountBy(name => name).FirstOrDefault(each => each.Value > 1).Key is { } repeated)
+        {
+            throw new ArgumentException(
+                $"Group {options.Consumer.GroupId} uses {repeated} more than once among its topics, its retry topics and its dead-letter "
+                    + "topic, so a failing record could be forwarded endlessly. Use a different topic for each."
+            );
+        }
+    }
+
     private void Add(string[] names, TimeSpan delay, int stage)
     {
         var next = options.Backoff?.ScheduleTopic
@@ -84,15 +117,16 @@ internal sealed class HostedConsumer(
         if (stage == 0 && handlers.Batch is { } handleBatch)
         {
             var source = preparation.Guard(handleBatch, records => records[0]);
-            var handler = new TimedHandler<RawRecord[]>(source, options, records => loop.Health.ReportStuck(records[0], HangReason));
+            var handler = new TimedHandler<RawRecord[]>(source, options, _slots, records =>
+                loop.Health.ReportStuck(records[0], HangReason)
+            );
             loop.Start(new BatchProcessor(handler, options, policy).RunAsync, Stopping, Abort);
         }
         else
         {
-            var source = preparation.Guard(handlers.Record, record => record);
-            var handler = new TimedHandler<RawRecord>(source, options, record => loop.Health.ReportStuck(record, HangReason));
-            var concurrency = handlers.Batch is null ? options.Concurrency : 1;
-            loop.Start(new RecordProcessor(handler, delay, concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);
+            var source = preparation.Guard(stage == 0 ? handlers.Record : readers.Route(_reader, names[0], logger), record => record);
+            var handler = new TimedHandler<RawRecord>(source, options, _slots, record => loop.Health.ReportStuck(record, HangReason));
+            loop.Start(new RecordProcessor(handler, delay, Concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);
         }
     }
 }

@@ -23,6 +23,7 @@ internal sealed class RecordProcessor(
             HandleAsync,
             concurrency,
             (record, error, failures) => OnFailureAsync(record, error, failures, abort),
+            detachesFailures: true,
             (long)drainTimeout.TotalMilliseconds,
             stopping,
             abort

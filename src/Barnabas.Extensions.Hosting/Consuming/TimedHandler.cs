@@ -9,8 +9,9 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 /// <param name="source">Returns the application's record or batch handler.</param>
 /// <param name="options">The time limits.</param>
+/// <param name="slots">The limit that this handler shares with those of other loops, or null.</param>
 /// <param name="onHang">Called for a handler that ignores its token and must be awaited anyway.</param>
-internal sealed class TimedHandler<T>(HandlerSource<T> source, HandlingOptions options, Action<T> onHang)
+internal sealed class TimedHandler<T>(HandlerSource<T> source, HandlingOptions options, SemaphoreSlim? slots, Action<T> onHang)
 {
     private readonly int _timeoutMs = Math.Min(options.AttemptTimeoutMs, (int)(options.Consumer.MaxPollIntervalMs * 0.8));
 
@@ -28,6 +29,19 @@ internal sealed class TimedHandler<T>(HandlerSource<T> source, HandlingOptions o
     public async ValueTask HandleAsync(T input, CancellationToken cancellationToken)
     {
         var handle = await source(input, cancellationToken).ConfigureAwait(false);
+        await (slots?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            await AttemptAsync(handle, input, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            slots?.Release();
+        }
+    }
+
+    private async ValueTask AttemptAsync(Func<T, CancellationToken, ValueTask> handle, T input, CancellationToken cancellationToken)
+    {
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(_timeoutMs), ClientPlatform.Current.Time);
         using var link = cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), timeout);
         var token = timeout.Token;

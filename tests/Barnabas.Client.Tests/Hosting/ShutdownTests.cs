@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Barnabas.Client.Tests.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Extensions.Hosting;
 using Barnabas.Extensions.Hosting.Consuming;
@@ -14,6 +15,29 @@ public sealed class ShutdownTests(BrokersFixture brokers)
 {
     private readonly int _port = brokers.Port(BrokerKind.Barnabas);
     private readonly string _topic = brokers.NewTopic(BrokerKind.Barnabas);
+
+    [Fact]
+    public async Task Rebalance_reports_the_handled_records_that_it_repeats()
+    {
+        await KeyedRecords.WriteAsync(_port, _topic, 0, ["failing", "a", "b"]);
+        var (handled, warnings) = (new ConcurrentQueue<long>(), new ConcurrentQueue<string>());
+        await using var first = Consumers.Create(_port, _topic, options => options.OnWarning = warnings.Enqueue);
+        first.Subscribe(_topic);
+        _ = first.HandleAsync(
+            (record, _) =>
+            {
+                handled.Enqueue(record.Key == "failing" ? throw new InvalidDataException() : record.Offset);
+                return default;
+            },
+            concurrency: 2,
+            (_, _, _) => new(TimeSpan.FromHours(1))
+        );
+        Polling.Until(() => handled.Count == 2);
+        await using var second = Consumers.Create(_port, _topic);
+        second.Subscribe(_topic);
+        _ = second.HandleAsync((_, _) => default, concurrency: 1);
+        warnings.WaitFor($"{_topic}-0: 2 handled records will be delivered again, because a rebalance");
+    }
 
     [Theory]
     [InlineData(true)]

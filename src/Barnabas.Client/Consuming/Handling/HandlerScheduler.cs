@@ -28,7 +28,8 @@ internal sealed class HandlerScheduler : IDisposable
     private readonly ITimer _retryTimer;
     private long _bytes,
         _retryDueMs = long.MaxValue;
-    private int _running;
+    private int _running,
+        _detached;
     private bool _isDraining;
 
     public HandlerScheduler(ConsumerCore core, int concurrency)
@@ -109,6 +110,19 @@ internal sealed class HandlerScheduler : IDisposable
         }
     }
 
+    /// <summary>Frees the worker of a running record, which keeps its lane until <see cref="Finish"/>.</summary>
+    public void Detach(QueuedRecord record)
+    {
+        lock (_lock)
+        {
+            record.IsDetached = true;
+            _partitions[record.Run.TopicPartition].Detached++;
+            _detached++;
+            _running--;
+            StartRecords();
+        }
+    }
+
     /// <summary>Ends an attempt, and returns the worker's next record, or null.</summary>
     /// <param name="record">The record.</param>
     /// <param name="retryDelay">The delay before the next attempt, or null if the record is processed.</param>
@@ -119,10 +133,21 @@ internal sealed class HandlerScheduler : IDisposable
             var nowMs = LastAttemptMs = ClientPlatform.NowMs;
             var lanes = _partitions[record.Run.TopicPartition];
             lanes.Finish(record, nowMs, nowMs + (long?)retryDelay?.TotalMilliseconds);
-            _running--;
+            var hasWorker = !record.IsDetached;
+            if (hasWorker)
+            {
+                _running--;
+            }
+            else
+            {
+                record.IsDetached = false;
+                lanes.Detached--;
+                _detached--;
+            }
+
             ScheduleRetry(lanes.NextRetryMs, nowMs);
             Refresh(lanes);
-            var next = TakeNext();
+            var next = hasWorker ? TakeNext() : null;
             StartRecords();
             return next;
         }
@@ -131,14 +156,25 @@ internal sealed class HandlerScheduler : IDisposable
     /// <summary>Applies a change of <see cref="PartitionRun.State"/>. The client's loop calls it.</summary>
     public void OnStateChanged(PartitionRun run)
     {
+        var repeated = 0;
         lock (_lock)
         {
             if (_partitions.GetValueOrDefault(run.TopicPartition) is { } lanes && lanes.Run == run)
             {
+                // A seek also invalidates a run, but repeats or skips records on purpose.
+                repeated = run is { IsInvalid: true, IsLost: true } ? lanes.UncommittableCount : 0;
                 ApplyState(lanes);
                 Refresh(lanes);
                 StartRecords();
             }
+        }
+
+        if (repeated > 0)
+        {
+            _core.OnWarning(
+                $"{run.TopicPartition}: {repeated} handled records will be delivered again, because a rebalance took the partition before "
+                    + $"the record at offset {run.ProcessedTo} was handled"
+            );
         }
     }
 
@@ -287,7 +323,7 @@ internal sealed class HandlerScheduler : IDisposable
             _started.Writer.TryWrite(record);
         }
 
-        if (_isDraining && _running == 0)
+        if (_isDraining && _running + _detached == 0)
         {
             _started.Writer.TryComplete();
         }
@@ -308,7 +344,7 @@ internal sealed class HandlerScheduler : IDisposable
                 // The state has changed since the partition was listed, or its deadline has passed.
                 ReleaseIfIdle(lanes);
             }
-            else if ((long)lanes.Running * (_waiting.Count + 1) > _running)
+            else if ((long)(lanes.Running - lanes.Detached) * (_waiting.Count + 1) > _running)
             {
                 List(lanes);
             }

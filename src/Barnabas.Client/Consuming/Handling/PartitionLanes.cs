@@ -31,6 +31,9 @@ internal sealed class PartitionLanes(PartitionRun run, int maxAdmitted)
     /// <summary>The number of running handlers, including those of earlier runs.</summary>
     public int Running { get; private set; }
 
+    /// <summary>How many of the running attempts have given up their workers.</summary>
+    public int Detached { get; set; }
+
     public int PendingCount => _pending.Count;
 
     /// <summary>The number of handled records that cannot be committed yet.</summary>

@@ -26,6 +26,9 @@ internal abstract class QueuedRecord(long lane, int encodedBytes)
     /// <summary>When the running attempt started, or -1 if none is running.</summary>
     public long StartedMs { get; set; } = -1;
 
+    /// <summary>Whether the running attempt has given up its worker.</summary>
+    public bool IsDetached { get; set; }
+
     /// <summary>The number of failed attempts. Only the worker that handles the record uses this property.</summary>
     public int Failures { get; set; }
 }

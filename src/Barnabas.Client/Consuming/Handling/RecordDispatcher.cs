@@ -22,6 +22,12 @@ internal sealed class RecordDispatcher<TKey, TValue>(
 
     private ExceptionDispatchInfo? _failure;
 
+    /// <summary>
+    /// Whether a worker continues with other records while the failure policy waits, as for an unavailable dead-letter topic. The policy
+    /// then runs concurrently with the handlers.
+    /// </summary>
+    public bool DetachesFailures { get; init; }
+
     /// <summary>Dispatches records until reading ends or a handler fails, then waits for the running handlers.</summary>
     /// <param name="reader">The read loop. It must observe <paramref name="abort"/>, because a handler can fail while no records
     /// arrive.</param>
@@ -128,28 +134,53 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             for (var queued = first; queued is not null; )
             {
                 // A record that is not processed is left to the partition's next owner, or to the next read loop.
-                TimeSpan? retryDelay = TimeSpan.MaxValue;
+                var outcome = new ValueTask<TimeSpan?>(TimeSpan.MaxValue);
                 try
                 {
                     if (!abort.IsCancellationRequested && !queued.Run.IsInvalid)
                     {
-                        retryDelay = await InvokeHandlerAsync((QueuedRecord<TKey, TValue>)queued, watchdog, abort.Token)
-                            .ConfigureAwait(false);
+                        outcome = await InvokeHandlerAsync((QueuedRecord<TKey, TValue>)queued, watchdog, abort.Token).ConfigureAwait(false);
                     }
                 }
                 catch (Exception error)
                 {
-                    Interlocked.CompareExchange(ref _failure, ExceptionDispatchInfo.Capture(error), null);
-                    await abort.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    outcome = ValueTask.FromException<TimeSpan?>(error);
                 }
 
-                queued = scheduler.Finish(queued, retryDelay);
+                if (DetachesFailures && !outcome.IsCompleted)
+                {
+                    scheduler.Detach(queued);
+                    _ = FinishAsync(queued, outcome, abort).AsTask();
+                    break;
+                }
+
+                queued = await FinishAsync(queued, outcome, abort).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>Runs the handler once. Returns null if the record is processed, or the delay before a retry.</summary>
-    private async ValueTask<TimeSpan?> InvokeHandlerAsync(
+    /// <summary>Ends an attempt once its outcome is known, and returns the worker's next record.</summary>
+    private async ValueTask<QueuedRecord?> FinishAsync(QueuedRecord queued, ValueTask<TimeSpan?> outcome, CancellationTokenSource abort)
+    {
+        TimeSpan? retryDelay = TimeSpan.MaxValue;
+        try
+        {
+            retryDelay = await outcome.ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            Interlocked.CompareExchange(ref _failure, ExceptionDispatchInfo.Capture(error), null);
+            await abort.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return scheduler.Finish(queued, retryDelay);
+    }
+
+    /// <summary>
+    /// Runs the handler once, and starts the failure policy if it throws. The outcome is null if the record is processed, or the delay
+    /// before a retry.
+    /// </summary>
+    private async ValueTask<ValueTask<TimeSpan?>> InvokeHandlerAsync(
         QueuedRecord<TKey, TValue> queued,
         HandlerWatchdog watchdog,
         CancellationToken abort
@@ -170,12 +201,12 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             }
 
             span.End(null);
-            return null;
+            return new ValueTask<TimeSpan?>(result: null);
         }
         catch (PostponeException postponed) when (!abort.IsCancellationRequested)
         {
             span.Discard();
-            return postponed.Delay;
+            return new ValueTask<TimeSpan?>(postponed.Delay);
         }
         catch (Exception error)
         {
@@ -189,12 +220,12 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             // cancellation with their own exceptions.
             if (cancellationToken.IsCancellationRequested)
             {
-                return TimeSpan.Zero;
+                return new ValueTask<TimeSpan?>(TimeSpan.Zero);
             }
 
             // The policy may take long to forward the record, so it gets a whole max.poll.interval.ms.
             scheduler.LastAttemptMs = ClientPlatform.NowMs;
-            return await failed(record, error, ++queued.Failures).ConfigureAwait(false);
+            return failed(record, error, ++queued.Failures);
         }
     }
 }
