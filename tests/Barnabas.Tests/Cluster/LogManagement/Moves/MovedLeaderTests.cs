@@ -55,24 +55,19 @@ public sealed class MovedLeaderTests : IDisposable
         Assert.Equal(2, _fixture.Find()!.View.HighWatermark);
     }
 
-    [Fact]
-    public void Late_rejection_for_the_source_does_not_end_a_proposal_of_its_successor()
+    [Theory, InlineData(true), InlineData(false)]
+    public void Late_event_of_the_source_does_not_end_a_proposal_of_its_successor(bool isRejection)
     {
         var source = _fixture.Find()!;
         MoveDuring(() => { });
         ProposeFollower();
-        MovesFixture.OnShard(source, source.EndProposal);
-        OnLeader(leader => leader.Touch());
-        Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
-    }
 
-    [Fact]
-    public void Late_state_of_the_source_does_not_end_a_proposal_of_its_successor()
-    {
-        var source = _fixture.Find()!;
-        MoveDuring(() => { });
-        ProposeFollower();
-        MovesFixture.OnShard(source, () => source.UpdateState(source.State with { PartitionEpoch = 100 }));
+        // Only the proposal holds the high watermark back for a follower that has stopped.
+        OnLeader(leader => leader.Shard.IsEligibleForIsr = (_, _) => false);
+        MovesFixture.OnShard(
+            source,
+            isRejection ? source.EndProposal : () => source.UpdateState(source.State with { PartitionEpoch = 100 })
+        );
         OnLeader(leader => leader.Touch());
         Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
     }
