@@ -1,7 +1,9 @@
+using Barnabas.Protocol;
+
 namespace Barnabas.Connect;
 
 /// <summary>What distinguishes captures from mirrors in the code that they share. Immutable.</summary>
-/// <param name="Noun">The word in messages, and the start of the names of the state topic and the group.</param>
+/// <param name="Noun">The word in messages, and the start of the name of the group.</param>
 /// <param name="KeyPrefix">The prefix of the settings for that cluster.</param>
 /// <param name="TopicPermissions">The operations that the data topics must allow.</param>
 /// <param name="StartOver">The advice for a state that cannot be used, without its first word.</param>
@@ -10,6 +12,7 @@ internal sealed record ConnectorKind(string Noun, string KeyPrefix, string Topic
     public static ConnectorKind Capture { get; } =
         new("capture", "kafka.", "Create, Write and DescribeConfigs", "over with barnabas capture delete")
         {
+            StateTopicPrefix = StateTopics.CapturePrefix,
             BufferBytes = 32 << 20,
             AllowsAutoCreation = true,
         };
@@ -17,12 +20,14 @@ internal sealed record ConnectorKind(string Noun, string KeyPrefix, string Topic
     public static ConnectorKind Mirror { get; } =
         new("mirror", "target.", "Create, Read, Write, Alter and DescribeConfigs", "over with another name and new target topics")
         {
+            StateTopicPrefix = StateTopics.MirrorPrefix,
             BufferBytes = 16 << 20,
             AcceptsOversizedRecords = true,
             EndsWithStateTopic = true,
         };
 
-    public string StateTopicPrefix => $"_{Noun}.";
+    /// <summary>The start of the name of the state topic.</summary>
+    public required string StateTopicPrefix { get; init; }
 
     /// <summary>The default of the producer's <c>buffer.memory</c>.</summary>
     public required long BufferBytes { get; init; }

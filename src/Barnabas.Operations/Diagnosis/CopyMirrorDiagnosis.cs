@@ -2,6 +2,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering.Copying;
 using Barnabas.Operations.Mirroring;
 using Barnabas.Operations.Text;
+using Barnabas.Protocol;
 
 namespace Barnabas.Operations.Diagnosis;
 
@@ -30,7 +31,7 @@ internal static class CopyMirrorDiagnosis
             yield return new(
                 About,
                 $"mirror {name} has no running instance{lastError}: start one with 'barnabas mirror run FILE', or "
-                    + $"remove the mirror with {new ShellCommand("topic delete", CopyMirrors.StateTopicPrefix + name)}"
+                    + $"remove the mirror with {new ShellCommand("topic delete", StateTopics.MirrorPrefix + name)}"
             );
             yield break;
         }

@@ -3,7 +3,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Reassigning;
 using Barnabas.Operations.Text;
-using Barnabas.Operations.Topics;
+using Barnabas.Protocol;
 
 namespace Barnabas.Operations.Diagnosis;
 
@@ -39,7 +39,13 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
     private async Task<List<Finding>> CheckConfigsAsync(CancellationToken cancellationToken)
     {
         var names = cluster.Topics.Select(topic => topic.Name).ToList();
-        string[] keys = [.. names.SelectMany(InternalTopicGuard.GetSafeSettings).Select(safe => safe.Key).Append(MinIsrKey).Distinct()];
+        var states = (
+            from name in names
+            let state = StateTopics.Find(name)
+            where state is { Owner: StateOwner.Coordinator }
+            select (name, state)
+        ).ToList();
+        string[] keys = [.. states.SelectMany(each => each.state.SafeSettings).Select(safe => safe.Key).Append(MinIsrKey).Distinct()];
         var (values, denied) = await admin.Configs.ReadTopicValuesAsync(names, keys, null, cancellationToken).ConfigureAwait(false);
         List<Finding> findings =
             denied.Count == 0
@@ -51,13 +57,12 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
                         $"the checks of settings, throttles and schedules need DescribeConfigs on {Wording.List(denied)}"
                     ),
                 ];
-        foreach (var topic in names)
+        foreach (var (topic, state) in states)
         {
             string[] missing =
             [
-                .. InternalTopicGuard
-                    .GetSafeSettings(topic)
-                    .Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
+                .. state
+                    .SafeSettings.Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
                     .Select(safe => $"{safe.Key}={safe.Value}"),
             ];
             if (missing.Length > 0)
@@ -65,7 +70,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
                 findings.Add(
                     new(
                         About,
-                        $"the cleanup of {topic} deletes current state, so {InternalTopicGuard.FindConsequence(topic)}: "
+                        $"the cleanup of {topic} deletes current state, so {state.Consequence}: "
                             + $"run {new ShellCommand("config set", ["topic", topic, .. missing])}"
                     )
                 );

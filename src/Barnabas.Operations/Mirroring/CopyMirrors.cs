@@ -5,6 +5,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Reading;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Operations.Mirroring;
@@ -14,9 +15,6 @@ namespace Barnabas.Operations.Mirroring;
 /// <param name="Unreadable">The names of the others, each with the reason.</param>
 internal sealed record CopyMirrors(IReadOnlyList<CopyReport> Reports, IReadOnlyList<(string Name, string Reason)> Unreadable)
 {
-    /// <summary>The start of the name of a state topic.</summary>
-    public const string StateTopicPrefix = "_mirror.";
-
     private const string GroupPrefix = "mirror.";
 
     /// <summary>Reads the latest status from each state topic, and counts the members of each mirror's group.</summary>
@@ -26,7 +24,7 @@ internal sealed record CopyMirrors(IReadOnlyList<CopyReport> Reports, IReadOnlyL
         List<(string, string)> unreadable = [];
         foreach (var topic in await ListStateTopicsAsync(admin, cancellationToken).ConfigureAwait(false))
         {
-            var name = topic.Name[StateTopicPrefix.Length..];
+            var name = topic.Name[StateTopics.MirrorPrefix.Length..];
             try
             {
                 var status = await ReadStatusAsync(admin, topic, cancellationToken).ConfigureAwait(false);
@@ -45,7 +43,7 @@ internal sealed record CopyMirrors(IReadOnlyList<CopyReport> Reports, IReadOnlyL
     private static async Task<IEnumerable<TopicInfo>> ListStateTopicsAsync(Admin admin, CancellationToken cancellationToken)
     {
         var topics = (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
-            .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal))
+            .Where(topic => topic.Name.StartsWith(StateTopics.MirrorPrefix, StringComparison.Ordinal))
             .ToList();
         var states =
             topics.Count == 0

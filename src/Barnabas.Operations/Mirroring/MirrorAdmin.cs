@@ -7,6 +7,7 @@ using Barnabas.Client.Connections;
 using Barnabas.Messages;
 using Barnabas.Operations.Statistics;
 using Barnabas.Operations.Text;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
@@ -18,7 +19,6 @@ internal sealed class MirrorAdmin(Admin admin)
     /// <summary>The reason for a wait that needs nothing from the operator.</summary>
     public const string BrokersAreWorking = "the brokers are applying the change";
 
-    private const string CopyModeTopicPrefix = "_mirror.";
     private const int MinPollMs = 20,
         MaxPollMs = 250,
         MaxConcurrentChanges = 50;
@@ -45,8 +45,8 @@ internal sealed class MirrorAdmin(Admin admin)
         [
             .. mirrors.Select(mirror => mirror.Name),
             .. from topic in await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)
-            where topic.Name.StartsWith(CopyModeTopicPrefix, StringComparison.Ordinal)
-            select topic.Name[CopyModeTopicPrefix.Length..],
+            where topic.Name.StartsWith(StateTopics.MirrorPrefix, StringComparison.Ordinal)
+            select topic.Name[StateTopics.MirrorPrefix.Length..],
         ];
         throw new ArgumentException(
             names.Contains(name)

@@ -1,5 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Protocol;
 
 namespace Barnabas.Operations.Topics;
 
@@ -66,23 +67,13 @@ internal static class InternalTopicGuard
     }
 
     /// <summary>Returns the values that keep the state in a topic. There are none unless the topic is internal.</summary>
-    public static (string Key, string Value)[] GetSafeSettings(string topic) =>
-        topic switch
-        {
-            // The share coordinator trims its own log, so that topic has neither compaction nor retention.
-            "__share_group_state" => [(PolicyKey, "delete"), ("retention.ms", "-1"), (RetentionBytesKey, "-1")],
-            _ => FindConsequence(topic) is null ? [] : [(PolicyKey, "compact")],
-        };
+    public static (string Key, string Value)[] GetSafeSettings(string topic) => [.. Find(topic)?.SafeSettings ?? []];
 
     /// <summary>Describes what follows from losing the records of a topic, or returns null unless the topic is internal.</summary>
-    public static string? FindConsequence(string topic) =>
-        topic switch
-        {
-            "__consumer_offsets" => "groups lose their committed offsets, and consume records again or skip them",
-            "__transaction_state" => "coordinators lose transactions, which then stay open and block read_committed consumers",
-            "__share_group_state" => "share groups lose their acknowledgements, and deliver records again or skip them",
-            _ => null,
-        };
+    public static string? FindConsequence(string topic) => Find(topic)?.Consequence;
+
+    private static StateTopicDefinition? Find(string topic) =>
+        StateTopics.Find(topic) is { Owner: StateOwner.Coordinator } state ? state : null;
 
     private static void Check(string topic, string change, string advice = $"If you accept that, use the barnabas command with {Override}")
     {

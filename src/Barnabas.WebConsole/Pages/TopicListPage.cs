@@ -11,7 +11,7 @@ internal static class TopicListPage
 {
     /// <summary>Whether a topic holds neither the state of the brokers nor that of the registry.</summary>
     public static bool IsApplicationTopic(TopicInfo topic) =>
-        topic is { IsInternal: false, Name: not (StateTopics.Schemas or StateTopics.RemoteLogMetadata) };
+        !topic.IsInternal && StateTopics.Find(topic.Name) is null or { IsConnector: true };
 
     public static async Task<Page> CreateAsync(Visit visit)
     {

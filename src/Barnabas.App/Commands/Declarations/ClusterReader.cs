@@ -3,6 +3,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Topics;
 using Barnabas.Operations.ClusterMembership;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
@@ -55,7 +56,7 @@ internal static class ClusterReader
         // In a mixed cluster, a Kafka broker would omit the keys that identify schedule topics and mirror topics.
         var broker = await BrokerApis.FindBarnabasAsync(admin, cancellationToken).ConfigureAwait(false);
         Dictionary<string, ExistingTopic> found = [];
-        foreach (var chunk in topics.Where(topic => !topic.IsInternal && !TopicRules.IsInternal(topic.Name)).Chunk(TopicsPerRequest))
+        foreach (var chunk in topics.Where(topic => !topic.IsInternal && StateTopics.Find(topic.Name) is null).Chunk(TopicsPerRequest))
         {
             var configs = await admin
                 .Configs.TryDescribeAsync(ConfigKind.Topic, chunk.Select(topic => topic.Name), cancellationToken, broker)
@@ -99,7 +100,7 @@ internal static class ClusterReader
         var patterns = new Dictionary<string, string> { [unused] = "*" };
         foreach (var acl in await ListAclsAsync(admin, cancellationToken).ConfigureAwait(false) ?? [])
         {
-            var isNeeded = !TopicRules.IsInternal(acl.Name) || (needsConnectorState && TopicRules.HoldsConnectorState(acl.Name));
+            var isNeeded = StateTopics.Find(acl.Name) is not { } state || (needsConnectorState && state.IsConnector);
             if (acl.Resource == AclResource.Topic && TopicNames.Validate(acl.Name) is null && isNeeded)
             {
                 var name = acl.IsPrefix ? string.Concat((acl.Name + unused).Take(TopicNames.MaxLength)) : acl.Name;

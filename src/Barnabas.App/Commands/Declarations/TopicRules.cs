@@ -1,7 +1,5 @@
 using System.Globalization;
 using Barnabas.Cluster.Topics;
-using Barnabas.Connect;
-using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
@@ -44,15 +42,6 @@ internal static class TopicRules
             ["checkIntervalMs"] = ScheduleSettings.CheckIntervalKey,
             ["checkAttempts"] = ScheduleSettings.CheckAttemptsKey,
         };
-
-    /// <summary>Whether a topic holds the state of the brokers, the registry, a capture or a copy-mode mirror.</summary>
-    public static bool IsInternal(string topic) =>
-        TopicNames.HoldsBrokerState(topic) || topic == StateTopics.Schemas || HoldsConnectorState(topic);
-
-    /// <summary>Whether a topic holds the state of a capture or a copy-mode mirror.</summary>
-    public static bool HoldsConnectorState(string topic) =>
-        topic.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal)
-        || topic.StartsWith(ConnectorKind.Mirror.StateTopicPrefix, StringComparison.Ordinal);
 
     /// <summary>Whether a name is conventional for the state of another program, such as Kafka Streams, Connect or MirrorMaker.</summary>
     public static bool LooksInternal(string topic) =>

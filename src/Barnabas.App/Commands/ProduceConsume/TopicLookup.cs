@@ -4,7 +4,7 @@ using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Text;
-using Barnabas.Operations.Topics;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.ProduceConsume;
@@ -88,7 +88,7 @@ internal static class TopicLookup
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            if (InternalTopicGuard.FindConsequence(name) is not null)
+            if (StateTopics.Find(name) is { Owner: StateOwner.Coordinator })
             {
                 throw new ArgumentException($"there is no topic '{name}'; the brokers create this internal topic when it is first needed");
             }

@@ -59,11 +59,11 @@ internal sealed class TopicDiscovery(
         }
     }
 
+    // The topic of the source's registry can be copied under a prefix.
     private static bool IsInternal(TopicInfo topic) =>
         topic.IsInternal
         || topic.Name.StartsWith("__", StringComparison.Ordinal)
-        || topic.Name.StartsWith(ConnectorKind.Mirror.StateTopicPrefix, StringComparison.Ordinal)
-        || topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal);
+        || StateTopics.Find(topic.Name) is { Owner: not StateOwner.Registry };
 
     private async Task SyncAsync(CancellationToken cancellationToken)
     {

@@ -5,6 +5,7 @@ using Barnabas.Client.Administering;
 using Barnabas.Cluster.Quotas;
 using Barnabas.Cluster.Topics;
 using Barnabas.Operations.Text;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Sasl;
 using Barnabas.Protocol.Schemas;
 
@@ -70,7 +71,7 @@ internal static class ResourceFileReader
             (int?)entry.Find("partitions")?.GetInteger(1, int.MaxValue),
             (int?)entry.Find("replicationFactor")?.GetInteger(1, short.MaxValue)
         );
-        if (TopicRules.IsInternal(topic.Name))
+        if (StateTopics.Find(topic.Name) is not null)
         {
             throw entry.Fail($"{topic.Name} is an internal topic, which its owner creates and configures; remove the entry");
         }

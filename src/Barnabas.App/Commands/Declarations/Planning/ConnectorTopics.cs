@@ -7,6 +7,7 @@ using Barnabas.Connect;
 using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Copying.State;
+using Barnabas.Protocol;
 
 namespace Barnabas.App.Commands.Declarations.Planning;
 
@@ -19,13 +20,13 @@ internal static class ConnectorTopics
     {
         HashSet<string> names = [];
         var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var topic in topics.Where(topic => TopicRules.HoldsConnectorState(topic.Name)))
+        foreach (var topic in topics.Where(topic => StateTopics.Find(topic.Name) is { IsConnector: true }))
         {
             try
             {
                 var entries = await ReadEntriesAsync(admin, topic, cancellationToken).ConfigureAwait(false);
                 names.UnionWith(
-                    topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal)
+                    StateTopics.Find(topic.Name) is { Owner: StateOwner.Capture }
                         ? new StoredState(entries).ReadDataTopics()
                         : new CopyState(entries).ReadTopics().Values.Select(copy => copy.Target)
                 );
@@ -37,7 +38,7 @@ internal static class ConnectorTopics
         }
 
         // The state does not list a topic that only release 0.1.0 has written.
-        var hasCapture = topics.Any(topic => topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal));
+        var hasCapture = topics.Any(topic => StateTopics.Find(topic.Name) is { Owner: StateOwner.Capture });
         foreach (var topic in candidates.Where(topic => hasCapture && !names.Contains(topic.Name)))
         {
             try

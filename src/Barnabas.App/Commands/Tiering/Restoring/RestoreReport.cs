@@ -176,7 +176,7 @@ internal sealed class RestoreReport(RestorePlan plan, BrokerConfig config, TextW
 
     private static string DescribeUntiered(TopicBackup topic) =>
         topic.Settings.ContainsKey(ScheduleSettings.TargetKey) ? $"the waiting records of the schedule topic {topic.Name}"
-        : topic.Name.StartsWith("_capture.", StringComparison.Ordinal)
+        : StateTopics.Find(topic.Name) is { Owner: StateOwner.Capture }
             ? $"the position in {topic.Name}, so that capture needs a new snapshot"
         : $"all records of {topic.Name}, which is not tiered and starts empty";
 
