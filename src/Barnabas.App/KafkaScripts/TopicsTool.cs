@@ -163,7 +163,11 @@ internal static class TopicsTool
     // A pattern such as .* is meant for the topics of applications, so only an internal topic's own name is an error.
     private static List<TopicInfo> ExcludeInternal(IReadOnlyList<TopicInfo> topics, ToolOptions arguments, Action<string> reject)
     {
-        reject(arguments.GetRequired("topic"));
+        foreach (var topic in topics.Where(topic => topic.Name == arguments.GetRequired("topic")))
+        {
+            reject(topic.Name);
+        }
+
         foreach (var topic in topics.Where(topic => topic.IsInternal))
         {
             ErrorOutput.Report($"skipped the internal topic {topic.Name}");

@@ -275,8 +275,9 @@ internal static class TopicCommands
         Symbol[] symbols = [names, count, allowInternal];
         return AdminCommand.Create("add-partitions", "Add partitions to topics", symbols, async (admin, parsed, token) =>
         {
+            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckNewPartitions);
-            foreach (var topic in await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
+            foreach (var topic in topics)
             {
                 await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
                     .ConfigureAwait(false);
@@ -313,9 +314,9 @@ internal static class TopicCommands
         Symbol?[] symbols = [names, before, partition, execute];
         return AdminCommand.Create(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
         {
-            Array.ForEach(parsed.GetValue(names)!, InternalTopicGuard.CheckRecordDeletion);
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            Array.ForEach(parsed.GetValue(names)!, InternalTopicGuard.CheckRecordDeletion);
             await RecordDeletion.CheckAsync(admin, topics.Select(topic => topic.Name), token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
             var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
@@ -342,10 +343,13 @@ internal static class TopicCommands
             [names, ifExists, allowInternal, execute],
             async (admin, parsed, token) =>
             {
-                Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckDeletion);
                 var topics = await TopicLookup
                     .FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                     .ConfigureAwait(false);
+                Array.ForEach(
+                    parsed.GetValue(allowInternal) ? [] : [.. topics.Select(topic => topic.Name)],
+                    InternalTopicGuard.CheckDeletion
+                );
                 var table = new Table("topic", "partitions", "records");
                 var counts = await Task.WhenAll(topics.Select(topic => CountRecordsAsync(admin, topic, token))).ConfigureAwait(false);
                 foreach (var (topic, count) in topics.Zip(counts))

@@ -118,6 +118,21 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
         await AssertUnchangedAsync();
     }
 
+    [Fact]
+    public async Task Internal_topic_that_does_not_exist_is_reported_as_missing()
+    {
+        foreach (var command in new[] { "topic delete", "topic purge", "topic add-partitions -n 1" })
+        {
+            var result = await RunAsync($"{command} __transaction_state");
+            Assert.True(result.Code == 1 && result.Errors.Contains("there is no topic"), $"{command}: {result.Errors}");
+        }
+
+        foreach (var command in new[] { "topic delete", "kafka-topics --delete --topic", "kafka-topics --alter --partitions 2 --topic" })
+        {
+            Assert.Equal(0, (await RunAsync($"{command} __transaction_state --if-exists")).Code);
+        }
+    }
+
     private async Task AssertUnchangedAsync()
     {
         Assert.Single((await _console.Admin.Topics.DescribeAsync(Offsets)).Partitions);
