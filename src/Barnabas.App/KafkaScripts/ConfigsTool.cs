@@ -61,8 +61,8 @@ internal static class ConfigsTool
         await using var _ = admin.ConfigureAwait(false);
         if (changes is not null)
         {
-            InternalTopicGuard.CheckConfig(new ConfigResource(kind, name!), changes);
-            await admin.Configs.SetAsync(new ConfigResource(kind, name!), changes, cancellationToken).ConfigureAwait(false);
+            var plan = new ConfigPlan(new ConfigResource(kind, name!), changes);
+            await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
             output.WriteLine(
                 name!.Length == 0
                     ? $"Completed updating default config for {type} in the cluster."

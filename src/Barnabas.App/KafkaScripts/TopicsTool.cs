@@ -124,10 +124,10 @@ internal static class TopicsTool
             );
         }
 
-        await InternalTopicGuard.CheckCreationAsync(admin, topic, cancellationToken).ConfigureAwait(false);
+        var plan = await TopicCreationPlan.CreateAsync(admin, [topic], cancellationToken).ConfigureAwait(false);
         try
         {
-            await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);
+            await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
             output.WriteLine($"Created topic {name}.");
         }
         catch (BarnabasException exception) when (exception.Error == Base.ErrorCode.TopicAlreadyExists && arguments.Has("if-not-exists"))
@@ -145,35 +145,29 @@ internal static class TopicsTool
     {
         var partitions = arguments.GetNumber("partitions")!.Value;
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
-        foreach (var topic in ExcludeInternal(topics, arguments, InternalTopicGuard.CheckNewPartitions))
+        foreach (var plan in ExcludeInternal(topics, arguments).ConvertAll(topic => new TopicGrowthPlan(topic, partitions)))
         {
-            await admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).ConfigureAwait(false);
+            await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
         }
     }
 
     private static async Task DeleteAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        var found = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
-        if (ExcludeInternal(found, arguments, InternalTopicGuard.CheckDeletion) is { Count: > 0 } topics)
-        {
-            await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], cancellationToken).ConfigureAwait(false);
-        }
+        var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        var plan = new TopicDeletionPlan(ExcludeInternal(topics, arguments));
+        await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
     }
 
-    // A pattern such as .* is meant for the topics of applications, so only an internal topic's own name is an error.
-    private static List<TopicInfo> ExcludeInternal(IReadOnlyList<TopicInfo> topics, ToolOptions arguments, Action<string> reject)
+    // A pattern such as .* is meant for the topics of applications. An internal topic's own name reaches the plan, which rejects it.
+    private static List<TopicInfo> ExcludeInternal(IReadOnlyList<TopicInfo> topics, ToolOptions arguments)
     {
-        foreach (var topic in topics.Where(topic => topic.Name == arguments.GetRequired("topic")))
-        {
-            reject(topic.Name);
-        }
-
-        foreach (var topic in topics.Where(topic => topic.IsInternal))
+        var isSkipped = topics.ToLookup(topic => topic.IsInternal && topic.Name != arguments.GetRequired("topic"));
+        foreach (var topic in isSkipped[true])
         {
             ErrorOutput.Report($"skipped the internal topic {topic.Name}");
         }
 
-        return [.. topics.Where(topic => !topic.IsInternal)];
+        return [.. isSkipped[false]];
     }
 
     private static async Task DescribeAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)

@@ -13,6 +13,11 @@ internal static class RecordDeletion
     /// <exception cref="ArgumentException">A topic is only compacted, or is a mirror topic.</exception>
     public static async Task CheckAsync(Admin admin, IEnumerable<string> topics, CancellationToken cancellationToken)
     {
+        foreach (var topic in topics)
+        {
+            StateLoss.Check(topic, "deleting its records", allowsInternal: false, "Brokers do not allow that");
+        }
+
         var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics, cancellationToken).ConfigureAwait(false);
         foreach (var (topic, result) in configs.Where(config => config.Value.Failure is null))
         {

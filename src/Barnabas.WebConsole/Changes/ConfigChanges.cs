@@ -38,14 +38,14 @@ internal static class ConfigChanges
             var isGlobal = visit.Has("all") && resource.Kind == ConfigKind.Broker;
             var (target, name) = isGlobal ? (ConfigResource.AllBrokers, "all") : (resource, resource.Name);
             var changes = new Dictionary<string, string?> { [key] = visit.Has("unset") ? null : visit.Get("value")?.Trim() ?? "" };
-            InternalTopicGuard.CheckConfig(target, changes);
-            await visit.Visitor.Operator.Configs.SetAsync(target, changes, validateOnly: true, visit.CancellationToken);
+            var plan = new ConfigPlan(target, changes);
+            await plan.ValidateAsync(visit.Visitor.Operator, visit.CancellationToken);
             var command = changes[key] is { } value
                 ? new ShellCommand("config set", kind, name, $"{key}={value}")
                 : new("config unset", kind, name, key);
             return new ChangePlan(visit.Format(command), async () =>
             {
-                await visit.Visitor.Operator.Configs.SetAsync(target, changes);
+                await plan.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
                 return new(changes[key] is null ? $"Removed the override of {key}" : $"Set {key} to '{changes[key]}'");
             })
             {
@@ -56,10 +56,9 @@ internal static class ConfigChanges
                         [Cell.Code(key), Cell.Code(entry.Value), changes[key] is null ? Cell.Muted("inherited") : Cell.Code(changes[key])],
                     ]
                 ),
-                Warning =
-                    key.Contains("retention", StringComparison.Ordinal) || key.Contains("cleanup.policy", StringComparison.Ordinal)
-                        ? "Brokers delete the records that the new value does not retain, and that cannot be undone."
-                        : null,
+                Warning = plan.ChangesRetention
+                    ? "Brokers delete the records that the new value does not retain, and that cannot be undone."
+                    : null,
             };
         }
 

@@ -36,16 +36,17 @@ internal static class TopicChanges
     public static async Task<Change> AddPartitionsAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
-        InternalTopicGuard.CheckNewPartitions(topic.Name);
+
+        // Planning the form's initial value rejects an internal topic before the form is shown.
+        var smallest = new TopicGrowthPlan(topic, topic.Partitions.Count + 1);
         return new Change("Add partitions", GetParent(topic), $"Alter on topic:{topic.Name}", () =>
         {
-            var count = (int)(
-                visit.GetNumber("total", min: topic.Partitions.Count + 1) ?? throw new ArgumentException("The total is missing.")
-            );
+            var count = (int)(visit.GetNumber("total", min: smallest.Count) ?? throw new ArgumentException("The total is missing."));
+            var growth = new TopicGrowthPlan(topic, count);
 
             async Task<ChangeResult> ExecuteAsync()
             {
-                await visit.Visitor.Operator.Topics.SetPartitionCountAsync(topic.Name, count);
+                await growth.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
                 return new($"{topic.Name} now has {count} partitions");
             }
 
@@ -67,7 +68,7 @@ internal static class TopicChanges
                 {
                     IsRequired = true,
                     IsShort = true,
-                    Value = $"{topic.Partitions.Count + 1}",
+                    Value = $"{smallest.Count}",
                 },
             ],
         };
@@ -76,7 +77,6 @@ internal static class TopicChanges
     public static async Task<Change> PurgeAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
-        InternalTopicGuard.CheckRecordDeletion(topic.Name);
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
             await RecordDeletion.CheckAsync(visit.Admin, [topic.Name], visit.CancellationToken);
@@ -107,11 +107,11 @@ internal static class TopicChanges
     public static async Task<Change> DeleteAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
-        InternalTopicGuard.CheckDeletion(topic.Name);
+        var deletion = new TopicDeletionPlan([topic]);
         var plan = new ChangePlan(visit.Format(new ShellCommand("topic delete", topic.Name).WithFlag("--execute")), async () =>
         {
             RejectIfRecreated(visit, topic);
-            await visit.Visitor.Operator.Topics.DeleteAsync(topic.Name);
+            await deletion.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
             return new($"Deleted the topic {topic.Name}", "topics");
         })
         {
@@ -163,7 +163,7 @@ internal static class TopicChanges
         {
             Configs = configs,
         };
-        InternalTopicGuard.CheckCreation(topic);
+        var creation = TopicCreationPlan.Create(topic);
         var command = configs.Aggregate(
             new ShellCommand("topic create", topic.Name)
                 .With("--partitions", topic.Partitions)
@@ -172,7 +172,7 @@ internal static class TopicChanges
         );
         return new ChangePlan(visit.Format(command), async () =>
         {
-            await visit.Visitor.Operator.Topics.CreateAsync(topic);
+            await creation.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
             return new($"Created the topic {topic.Name}", Links.To("records", ("topic", topic.Name)));
         });
     }

@@ -123,9 +123,9 @@ internal static class AdminCommand
     /// <summary>Creates <c>--execute</c>. Without that option, a destructive command only prints its plan.</summary>
     public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
-    /// <summary>Creates the option that skips the checks of <see cref="InternalTopicGuard"/>.</summary>
+    /// <summary>Creates the option that skips the rejections of <see cref="StateLoss"/>.</summary>
     public static Option<bool> CreateAllowInternalOption() =>
-        new(InternalTopicGuard.Override)
+        new(StateLoss.Override)
         {
             Description = "Allow a change that destroys the state in an internal topic, such as the offsets of all groups",
         };

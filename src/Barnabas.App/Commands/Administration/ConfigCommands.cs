@@ -119,12 +119,7 @@ internal static class ConfigCommands
                 .Select(parse)
                 .GroupBy(change => change.Key)
                 .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
-            if (!parsed.GetValue(allowInternal))
-            {
-                InternalTopicGuard.CheckConfig(resource, values);
-            }
-
-            return ChangeAsync(admin, resource, values, cancellationToken);
+            return ExecuteAsync(admin, new ConfigPlan(resource, values, parsed.GetValue(allowInternal)), cancellationToken);
         });
     }
 
@@ -143,19 +138,14 @@ internal static class ConfigCommands
     private static bool HasKind(ParseResult line, string kind) =>
         line.CommandResult.Command.Arguments[0] is var first && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
 
-    /// <summary>Sets configuration keys, removes those whose value is null, and prints the old and new values.</summary>
-    public static async Task ChangeAsync(
-        Admin admin,
-        ConfigResource resource,
-        IReadOnlyDictionary<string, string?> values,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Executes a plan unless a key looks misspelled, and prints the old and new values.</summary>
+    public static async Task ExecuteAsync(Admin admin, ConfigPlan plan, CancellationToken cancellationToken)
     {
-        var before = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
-        await CheckKeysAsync(admin, resource, before, values.Keys, cancellationToken).ConfigureAwait(false);
-        await admin.Configs.SetAsync(resource, values, cancellationToken).ConfigureAwait(false);
+        var before = await DescribeAsync(admin, plan.Resource, cancellationToken).ConfigureAwait(false);
+        await CheckKeysAsync(admin, plan.Resource, before, plan.Values.Keys, cancellationToken).ConfigureAwait(false);
+        await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
         var table = new Table("setting", "from", "to");
-        foreach (var (key, value) in values)
+        foreach (var (key, value) in plan.Values)
         {
             var setting = before.FirstOrDefault(setting => setting.Name == key);
             var isSecret = setting is { IsSensitive: true };

@@ -118,11 +118,11 @@ internal static class TopicCommands
                 .Distinct()
                 .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings })
                 .ToList();
-            await Task.WhenAll(topics.Select(topic => InternalTopicGuard.CheckCreationAsync(admin, topic, token))).ConfigureAwait(false);
+            var plan = await TopicCreationPlan.CreateAsync(admin, topics, token).ConfigureAwait(false);
             IReadOnlyList<AdminFailure> failures = [];
             try
             {
-                await admin.Topics.CreateAsync(topics, token).ConfigureAwait(false);
+                await plan.ExecuteAsync(admin, token).ConfigureAwait(false);
             }
             catch (AdminException exception) when (exception.Failures.All(failure => topics.Exists(topic => topic.Name == failure.Item)))
             {
@@ -241,25 +241,22 @@ internal static class TopicCommands
                     );
                 }
 
-                foreach (var topic in parsed.GetValue(allowInternal) ? [] : topics)
-                {
-                    InternalTopicGuard.CheckConfig(ConfigResource.Topic(topic.Name), changes);
-                    if (parsed.GetValue(partitions) > topic.Partitions.Count)
-                    {
-                        InternalTopicGuard.CheckNewPartitions(topic.Name);
-                    }
-                }
+                var allowsInternal = parsed.GetValue(allowInternal);
+                var configPlans =
+                    changes.Count > 0
+                        ? topics.ConvertAll(topic => new ConfigPlan(ConfigResource.Topic(topic.Name), changes, allowsInternal))
+                        : [];
+                var growthPlans = parsed.GetValue(partitions) is { } count
+                    ? topics.ConvertAll(topic => new TopicGrowthPlan(topic, count, allowsInternal))
+                    : [];
 
                 // The configuration is changed first, because the cluster may reject it, and adding partitions cannot be undone.
-                foreach (var topic in changes.Count > 0 ? topics : [])
+                foreach (var plan in configPlans)
                 {
-                    await ConfigCommands.ChangeAsync(admin, ConfigResource.Topic(topic.Name), changes, token).ConfigureAwait(false);
+                    await ConfigCommands.ExecuteAsync(admin, plan, token).ConfigureAwait(false);
                 }
 
-                foreach (var topic in parsed.Has(partitions) ? topics : [])
-                {
-                    await SetPartitionCountAsync(admin, topic, parsed.GetValue(partitions)!.Value, token).ConfigureAwait(false);
-                }
+                await ExecuteAsync(admin, growthPlans, token).ConfigureAwait(false);
             }
         );
     }
@@ -276,25 +273,29 @@ internal static class TopicCommands
         return AdminCommand.Create("add-partitions", "Add partitions to topics", symbols, async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckNewPartitions);
-            foreach (var topic in topics)
-            {
-                await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
-                    .ConfigureAwait(false);
-            }
+            var added = parsed.GetValue(count)!.Value;
+            var plans = topics.ConvertAll(topic => new TopicGrowthPlan(
+                topic,
+                topic.Partitions.Count + added,
+                parsed.GetValue(allowInternal)
+            ));
+            await ExecuteAsync(admin, plans, token).ConfigureAwait(false);
         });
     }
 
-    private static async Task SetPartitionCountAsync(Admin admin, TopicInfo topic, int count, CancellationToken cancellationToken)
+    private static async Task ExecuteAsync(Admin admin, List<TopicGrowthPlan> plans, CancellationToken cancellationToken)
     {
-        if (count == topic.Partitions.Count)
+        foreach (var plan in plans)
         {
-            Console.Error.WriteLine($"topic {topic.Name} already has {count} partitions");
-            return;
-        }
+            if (plan.IsEmpty)
+            {
+                Console.Error.WriteLine($"topic {plan.Topic.Name} already has {plan.Count} partitions");
+                continue;
+            }
 
-        await admin.Topics.SetPartitionCountAsync(topic.Name, count, cancellationToken).ConfigureAwait(false);
-        Console.Error.WriteLine($"topic {topic.Name} now has {count} partitions; a key may now map to a different partition");
+            await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
+            Console.Error.WriteLine($"topic {plan.Topic.Name} now has {plan.Count} partitions; a key may now map to a different partition");
+        }
     }
 
     private static Command Trim()
@@ -316,7 +317,6 @@ internal static class TopicCommands
         {
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            Array.ForEach(parsed.GetValue(names)!, InternalTopicGuard.CheckRecordDeletion);
             await RecordDeletion.CheckAsync(admin, topics.Select(topic => topic.Name), token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
             var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
@@ -346,12 +346,9 @@ internal static class TopicCommands
                 var topics = await TopicLookup
                     .FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                     .ConfigureAwait(false);
-                Array.ForEach(
-                    parsed.GetValue(allowInternal) ? [] : [.. topics.Select(topic => topic.Name)],
-                    InternalTopicGuard.CheckDeletion
-                );
+                var plan = new TopicDeletionPlan(topics, parsed.GetValue(allowInternal));
                 var table = new Table("topic", "partitions", "records");
-                var counts = await Task.WhenAll(topics.Select(topic => CountRecordsAsync(admin, topic, token))).ConfigureAwait(false);
+                var counts = await plan.CountRecordsAsync(admin, Console.Error.WriteLine, token).ConfigureAwait(false);
                 foreach (var (topic, count) in topics.Zip(counts))
                 {
                     table.Add(topic.Name, topic.Partitions.Count, (object?)count ?? "unknown");
@@ -363,32 +360,10 @@ internal static class TopicCommands
                 }
                 else if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
                 {
-                    await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], token).ConfigureAwait(false);
+                    await plan.ExecuteAsync(admin, token).ConfigureAwait(false);
                     Console.Error.WriteLine("deleted");
                 }
             }
         );
-    }
-
-    // Returns null if a partition is unavailable, which must not prevent the deletion of its topic.
-    private static async Task<long?> CountRecordsAsync(Admin admin, TopicInfo topic, CancellationToken token)
-    {
-        var partitions = topic.GetPartitionsWithLeader();
-        if (partitions.Length < topic.Partitions.Count)
-        {
-            return null;
-        }
-
-        try
-        {
-            var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
-            var ends = await admin.Topics.GetEndOffsetsAsync(partitions, token).ConfigureAwait(false);
-            return partitions.Sum(each => ends[each] - starts[each]);
-        }
-        catch (BarnabasException exception)
-        {
-            Console.Error.WriteLine($"cannot count the records of {topic.Name}: {exception.Message}");
-            return null;
-        }
     }
 }

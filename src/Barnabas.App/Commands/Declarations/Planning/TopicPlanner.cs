@@ -5,6 +5,7 @@ using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Schedules;
 using Barnabas.Operations.Security;
 using Barnabas.Operations.Text;
+using Barnabas.Operations.Topics;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Declarations.Planning;
@@ -208,8 +209,9 @@ internal sealed class TopicPlanner(
         // During the validation, the target lacks its new partitions, and new destinations exist only within the same request.
         var validated = topic.Target is { } target && Grows(target) ? created with { Partitions = 1 } : created;
         var destinations = GetDestinations(topic.Config).Distinct().Where(IsNew).Select(name => ToNewTopic(_declared[name]));
+        var creation = TopicCreationPlan.Create(created);
         plan.Add(
-            new(GetPhase(topic), topic.Line, changes, () => admin.Topics.CreateAsync(created, cancellationToken))
+            new(GetPhase(topic), topic.Line, changes, () => creation.ExecuteAsync(admin, cancellationToken))
             {
                 ValidateAsync = () => admin.Topics.ValidateAsync(validated, cancellationToken, destinations),
                 IsDoneAsync = error => _concurrent.IsCreatedAsync(error, created),
@@ -237,7 +239,7 @@ internal sealed class TopicPlanner(
             );
         }
 
-        var resource = ConfigResource.Topic(topic.Name);
+        var config = new ConfigPlan(ConfigResource.Topic(topic.Name), values);
         var changes = values.Select(pair =>
             Change.ForSetting(GetKind(topic.Target), topic.Name, pair.Key, existing.Config.GetValueOrDefault(pair.Key), pair.Value)
         );
@@ -245,9 +247,9 @@ internal sealed class TopicPlanner(
         // The controller would reject a check topic that the plan has yet to create.
         var validated = values.Where(pair => pair is not (ScheduleSettings.CheckTopicKey, { } name) || !IsNew(name)).ToDictionary();
         plan.Add(
-            new(GetPhase(topic), topic.Line, [.. changes], () => admin.Configs.SetAsync(resource, values, cancellationToken))
+            new(GetPhase(topic), topic.Line, [.. changes], () => config.ExecuteAsync(admin, cancellationToken))
             {
-                ValidateAsync = () => admin.Configs.SetAsync(resource, validated, validateOnly: true, cancellationToken),
+                ValidateAsync = () => new ConfigPlan(config.Resource, validated).ValidateAsync(admin, cancellationToken),
                 KeyLines = topic.ConfigLines,
             }
         );
@@ -264,10 +266,11 @@ internal sealed class TopicPlanner(
             .Values.Where(schedule => schedule.Target == topic.Name && schedule.Partitions < count)
             .Prepend(existing)
             .Select(grown => Change.ForSetting(GetKind(grown.Target), grown.Name, "partitions", $"{grown.Partitions}", $"{count}"));
+        var growth = new TopicGrowthPlan(existing.Info, count);
         plan.Add(
-            new(Phase.Partitions, topic.Line, [.. changes], () => admin.Topics.SetPartitionCountAsync(topic.Name, count, cancellationToken))
+            new(Phase.Partitions, topic.Line, [.. changes], () => growth.ExecuteAsync(admin, cancellationToken))
             {
-                ValidateAsync = () => admin.Topics.SetPartitionCountAsync(topic.Name, count, validateOnly: true, cancellationToken),
+                ValidateAsync = () => growth.ValidateAsync(admin, cancellationToken),
                 IsDoneAsync = error => _concurrent.HasGrownAsync(error, topic.Name, count),
             }
         );
@@ -334,8 +337,9 @@ internal sealed class TopicPlanner(
 
             var phase = topic.Target is null ? Phase.Deletions : Phase.ScheduleDeletions;
             var change = new Change(Change.Delete, GetKind(topic.Target), name, "id", $"{topic.Info.Id}");
+            var deletion = new TopicDeletionPlan([topic.Info]);
             plan.Add(
-                new(phase, Problems.NoLine, [change], () => admin.Topics.DeleteExactAsync(topic.Info, cancellationToken))
+                new(phase, Problems.NoLine, [change], () => deletion.ExecuteByIdAsync(admin, cancellationToken))
                 {
                     IsDoneAsync = ConcurrentChanges.IsDeletedAsync,
                 }

@@ -1,0 +1,29 @@
+using Barnabas.Protocol;
+
+namespace Barnabas.Operations.Topics;
+
+/// <summary>Decides what a plan does about a change that destroys the state in a topic of <see cref="StateTopics"/>. Stateless.</summary>
+internal static class StateLoss
+{
+    /// <summary>The option of the commands that allows such a change to the topic of a coordinator.</summary>
+    public const string Override = "--allow-internal";
+
+    /// <summary>Rejects the change for the topic of a coordinator. Brokers accept most such changes, as Kafka's do.</summary>
+    /// <param name="topic">Any topic.</param>
+    /// <param name="change">The change, as the words that follow "after".</param>
+    /// <param name="allowsInternal">Whether the user has passed <see cref="Override"/>.</param>
+    /// <param name="advice">The last sentence of a rejection.</param>
+    /// <exception cref="ArgumentException">The change is rejected.</exception>
+    public static void Check(
+        string topic,
+        string change,
+        bool allowsInternal,
+        string advice = $"If you accept that, use the barnabas command with {Override}"
+    )
+    {
+        if (StateTopics.Find(topic) is { Owner: StateOwner.Coordinator } state && !allowsInternal)
+        {
+            throw new ArgumentException($"{topic} is an internal topic: after {change}, {state.Consequence}. {advice}");
+        }
+    }
+}
