@@ -4,11 +4,12 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.KafkaScripts;
 
-/// <summary><c>kafka-consumer-groups --reset-offsets</c>: computes and applies new offsets. Stateless.</summary>
+/// <summary><c>kafka-consumer-groups --reset-offsets</c>: parses the options, and prints the plans. Stateless.</summary>
 internal static class GroupOffsetReset
 {
     /// <summary>The options that select the new offsets.</summary>
@@ -47,20 +48,15 @@ internal static class GroupOffsetReset
                 inactive.Count == 0
                     ? []
                     : await PlanAsync(admin, inactive, strategy, files, arguments, output, cancellationToken).ConfigureAwait(false);
-            foreach (var (group, plan) in plans)
+            foreach (var plan in plans)
             {
-                if (arguments.Has("execute") && plan.Count > 0)
+                if (arguments.Has("execute"))
                 {
-                    await admin
-                        .Groups.SetOffsetsAsync(
-                            group,
-                            plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)),
-                            cancellationToken
-                        )
-                        .ConfigureAwait(false);
+                    await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
                 }
 
-                foreach (var (partition, offset) in plan.OrderBy(pair => pair.Key))
+                var group = plan.Group.Id;
+                foreach (var (partition, offset) in plan.Offsets.OrderBy(pair => pair.Key))
                 {
                     table.Add(group, partition.Topic, partition.Partition, offset);
                     exported.WriteLine(OffsetFile.FormatRow(arguments.GetValues("group") is [_] ? null : group, partition, offset));
@@ -109,7 +105,7 @@ internal static class GroupOffsetReset
         }
     }
 
-    private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> PlanAsync(
+    private static async Task<List<OffsetResetPlan>> PlanAsync(
         Admin admin,
         List<string> groups,
         string strategy,
@@ -125,49 +121,25 @@ internal static class GroupOffsetReset
                 ? null
                 : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         IEnumerable<TopicPartition> Select(string group) => named?.Distinct() ?? files?[group].Keys ?? committed[group].Keys;
-        TopicPartition[] partitions = [.. groups.SelectMany(Select).Distinct()];
-        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var times = ReadTime(strategy, arguments) is { } time
-            ? await admin.Topics.GetOffsetsForTimeAsync(partitions, time, cancellationToken).ConfigureAwait(false)
-            : ends;
-        foreach (var partition in partitions.Where(partition => !times.ContainsKey(partition)))
+        var target = ReadTarget(strategy, arguments);
+        var logs = await target.ReadLogsAsync(admin, [.. groups.SelectMany(Select).Distinct()], cancellationToken).ConfigureAwait(false);
+        foreach (var (partition, _) in logs.Where(log => target is OffsetTarget.Time && log.Value.AtTime is null))
         {
             output.WriteLine(
                 $"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset."
             );
         }
 
-        var number = strategy is "to-offset" or "shift-by" ? ParseNumber(arguments.GetValue(strategy)!, strategy) : 0;
-        return groups.ToDictionary(
-            group => group,
-            group =>
-                Select(group)
-                    .ToDictionary(
-                        each => each,
-                        partition =>
-                            (long)
-                                Int128.Clamp(
-                                    strategy switch
-                                    {
-                                        "to-earliest" => starts[partition],
-                                        "to-offset" => number,
-                                        "shift-by" => (Int128)number
-                                            + (
-                                                committed[group].GetValueOrDefault(partition)
-                                                ?? throw new ArgumentException(
-                                                    $"--shift-by needs a committed offset, and {partition} has none; use --to-offset"
-                                                )
-                                            ).Offset,
-                                        "to-current" => committed[group].GetValueOrDefault(partition)?.Offset ?? ends[partition],
-                                        "from-file" => files![group][partition],
-                                        _ => times.GetValueOrDefault(partition, ends[partition]),
-                                    },
-                                    starts[partition],
-                                    ends[partition]
-                                )
-                    )
+        var plans = groups.ConvertAll(group =>
+            OffsetResetPlan.Create(
+                new ResetGroup(group, IsShare: false, committed[group]),
+                files is null ? target : new OffsetTarget.Listed(files[group]),
+                Select(group).Select(partition => KeyValuePair.Create(partition, logs[partition]))
+            )
         );
+        return plans.Find(plan => plan.Skipped.Count > 0) is { } incomplete
+            ? throw new ArgumentException($"--shift-by needs a committed offset, and {incomplete.Skipped[0]} has none; use --to-offset")
+            : plans;
     }
 
     private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(
@@ -209,9 +181,20 @@ internal static class GroupOffsetReset
         return inactive;
     }
 
-    private static DateTimeOffset? ReadTime(string strategy, ToolOptions arguments)
+    // With --from-file, each group gets a separate target, which needs the same offsets of the logs as the end does.
+    private static OffsetTarget ReadTarget(string strategy, ToolOptions arguments) =>
+        strategy switch
+        {
+            "to-earliest" => new OffsetTarget.Start(),
+            "to-current" => new OffsetTarget.Committed(),
+            "to-offset" => new OffsetTarget.Offset(ParseNumber(arguments.GetValue(strategy)!, strategy)),
+            "shift-by" => new OffsetTarget.Shift(ParseNumber(arguments.GetValue(strategy)!, strategy)),
+            "to-datetime" or "by-duration" => new OffsetTarget.Time(ParseTime(arguments.GetValue(strategy)!, strategy)),
+            _ => new OffsetTarget.End(),
+        };
+
+    private static DateTimeOffset ParseTime(string text, string strategy)
     {
-        var text = arguments.GetValue(strategy) ?? "";
         try
         {
             return strategy switch
@@ -219,8 +202,7 @@ internal static class GroupOffsetReset
                 "by-duration" => DateTimeOffset.UtcNow - XmlConvert.ToTimeSpan(text),
                 "to-datetime" when text.Contains('T', StringComparison.Ordinal) && RecordTime.TryParse(text, out var ms) =>
                     DateTimeOffset.FromUnixTimeMilliseconds(ms),
-                "to-datetime" => throw new InvalidDataException($"--to-datetime {text}: expected a time such as 2026-01-31T10:00:00.000"),
-                _ => null,
+                _ => throw new InvalidDataException($"--to-datetime {text}: expected a time such as 2026-01-31T10:00:00.000"),
             };
         }
         catch (Exception exception) when (exception is FormatException or OverflowException or ArgumentOutOfRangeException)

@@ -36,11 +36,12 @@ internal static class LastRecords
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
         Admin admin,
         ConsumerOptions options,
-        IReadOnlyDictionary<TopicPartition, long> starts,
+        TopicPartition[] partitions,
         long count,
         CancellationToken cancellationToken
     )
     {
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var consumer = CreateConsumer(options);
         await using var _ = consumer.ConfigureAwait(false);
         var positions = await GetEndOffsetsAsync(consumer, starts.Keys, cancellationToken).ConfigureAwait(false);

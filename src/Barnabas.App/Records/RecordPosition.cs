@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.App.Output;
 using Barnabas.Client;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Records;
@@ -92,41 +93,36 @@ internal sealed class RecordPosition
         CancellationToken cancellationToken
     )
     {
-        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        if (_kind == Kind.LastRecords)
-        {
-            return await LastRecords.FindAsync(admin, consumerOptions, starts, _number, cancellationToken).ConfigureAwait(false);
-        }
+        var (target, logs) = await ReadAsync(admin, partitions, consumerOptions, cancellationToken).ConfigureAwait(false);
+        return logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value);
+    }
 
-        // The end is read first: a record that arrives between the two requests must not be skipped.
-        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var found =
-            _kind != Kind.Time
-                ? ends
-                : await admin
-                    .Topics.GetOffsetsForTimeAsync(partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancellationToken)
-                    .ConfigureAwait(false);
+    /// <summary>Returns this position as the target of a plan, with the logs in which to resolve it.</summary>
+    /// <inheritdoc cref="FindAsync"/>
+    public async Task<(OffsetTarget Target, OrderedDictionary<TopicPartition, LogOffsets> Logs)> ReadAsync(
+        Admin admin,
+        TopicPartition[] partitions,
+        ConsumerOptions consumerOptions,
+        CancellationToken cancellationToken
+    )
+    {
+        OffsetTarget target = _kind switch
+        {
+            Kind.Start => new OffsetTarget.Start(),
+            Kind.End => new OffsetTarget.End(),
+            Kind.Offset => new OffsetTarget.Offset(_number),
+            Kind.Time => new OffsetTarget.Time(DateTimeOffset.FromUnixTimeMilliseconds(_number)),
+            _ => new OffsetTarget.Listed(
+                await LastRecords.FindAsync(admin, consumerOptions, partitions, _number, cancellationToken).ConfigureAwait(false)
+            ),
+        };
+        var logs = await target.ReadLogsAsync(admin, partitions, cancellationToken).ConfigureAwait(false);
         if (_kind == Kind.Offset)
         {
-            CheckOffset(partitions, ends);
+            CheckOffset(partitions, logs);
         }
 
-        return partitions.ToDictionary(
-            partition => partition,
-            partition =>
-                Math.Max(
-                    starts[partition],
-                    Math.Min(
-                        _kind switch
-                        {
-                            Kind.Start => 0,
-                            Kind.Offset => _number,
-                            _ => found.GetValueOrDefault(partition, long.MaxValue),
-                        },
-                        ends[partition]
-                    )
-                )
-        );
+        return (target, logs);
     }
 
     private static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -134,14 +130,14 @@ internal sealed class RecordPosition
     private static bool TryParseDigits(string text, out long number) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 
-    private void CheckOffset(TopicPartition[] partitions, IReadOnlyDictionary<TopicPartition, long> ends)
+    private void CheckOffset(TopicPartition[] partitions, OrderedDictionary<TopicPartition, LogOffsets> logs)
     {
-        if (Array.FindAll(partitions, partition => ends[partition] < _number) is not [var first, ..] shorter)
+        if (Array.FindAll(partitions, partition => logs[partition].End < _number) is not [var first, ..] shorter)
         {
             return;
         }
 
-        var problem = $"{_option} {_text} is after the end of {first}, which is offset {ends[first]}";
+        var problem = $"{_option} {_text} is after the end of {first}, which is offset {logs[first].End}";
         var isLikeTime =
             _number >= SmallestUnixTime
             || DateOnly.TryParseExact(

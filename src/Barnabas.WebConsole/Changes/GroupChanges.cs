@@ -2,6 +2,7 @@ using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Reading;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.RecordSearch;
 using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Pages;
@@ -108,14 +109,25 @@ internal static class GroupChanges
         var to = visit.Require("to");
         var only = (int?)visit.GetNumber("partition");
         var number = ReadResetValue(visit, to);
-        long? FindCommitted(TopicPartition partition) => committed.GetValueOrDefault(partition)?.Offset;
+        var before = new ResetGroup(group.Id, group.Kind == GroupKind.Share, committed);
+        OffsetTarget target = to switch
+        {
+            "start" => new OffsetTarget.Start(),
+            "end" => new OffsetTarget.End(),
+            "time" => new OffsetTarget.Time(DateTimeOffset.FromUnixTimeMilliseconds(number!.Value)),
+            "shift" => new OffsetTarget.Shift(number!.Value),
+            _ => new OffsetTarget.Offset(number!.Value),
+        };
 
         // A confirmation applies the offsets that the visitor saw, although the end of the log and the time have moved.
-        var targets = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
-            ? ParseTargets(reviewed)
-            : (await Task.WhenAll(names.Select(name => FindTargetsAsync(visit, name, to, number, FindCommitted))))
-                .SelectMany(each => each)
-                .ToDictionary();
+        var plan = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
+            ? new OffsetResetPlan(before, ParseTargets(reviewed))
+            : OffsetResetPlan.Create(
+                before,
+                target,
+                (await Task.WhenAll(names.Select(name => ReadLogsAsync(visit, name, before, target)))).SelectMany(logs => logs)
+            );
+        var targets = plan.Offsets;
         if (targets.Count == 0)
         {
             throw new ArgumentException(
@@ -132,10 +144,7 @@ internal static class GroupChanges
             .WithFlag("--execute");
         return new ChangePlan(visit.Format(command), async () =>
         {
-            await visit.Visitor.Operator.Groups.SetOffsetsAsync(
-                group.Id,
-                targets.ToDictionary(each => each.Key, each => new GroupOffset(each.Value))
-            );
+            await plan.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
             return new($"Reset the offsets of {Plural.Format(targets.Count, "partition")}");
         })
         {
@@ -148,9 +157,9 @@ internal static class GroupChanges
                         Cell[] (each) =>
                             [
                                 $"{each.Key}",
-                                Figures.Exact(FindCommitted(each.Key)) ?? Cell.None,
+                                Figures.Exact(before.FindCommitted(each.Key)) ?? Cell.None,
                                 Figures.Exact(each.Value),
-                                (each.Value - FindCommitted(each.Key)) switch
+                                (each.Value - before.FindCommitted(each.Key)) switch
                                 {
                                     > 0 and var skipped => Cell.Badge($"skips {Figures.Count(skipped)}", Tone.Warning),
                                     < 0 and var repeated => Cell.Badge($"reads {Figures.Count(-repeated)} again", Tone.Accent),
@@ -163,7 +172,7 @@ internal static class GroupChanges
         };
     }
 
-    private static string FormatTargets(Dictionary<TopicPartition, long> targets) =>
+    private static string FormatTargets(IReadOnlyDictionary<TopicPartition, long> targets) =>
         string.Join(
             ' ',
             targets
@@ -202,48 +211,22 @@ internal static class GroupChanges
         return visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
     }
 
-    private static async Task<Dictionary<TopicPartition, long>> FindTargetsAsync(
+    private static async Task<OrderedDictionary<TopicPartition, LogOffsets>> ReadLogsAsync(
         Visit visit,
         string name,
-        string to,
-        long? number,
-        Func<TopicPartition, long?> findCommitted
+        ResetGroup group,
+        OffsetTarget target
     )
     {
         var topic = await visit.RequireNamedTopicAsync(name);
         var only = visit.GetNumber("partition", max: topic.Partitions.Count - 1);
-        List<int> partitions =
-        [
-            .. topic
-                .Partitions.Select(each => each.Partition)
-                .Where(each => (only ?? each) == each && (to != "shift" || findCommitted(new(name, each)) is not null)),
-        ];
-        var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.CallTimeout);
 
-        // The end is read first: a record that arrives between the two requests must not be skipped.
-        var logs = await reader.GetRangesAsync(partitions, visit.CancellationToken);
-        var byTime = to == "time" ? await reader.FindOffsetsAsync(partitions, number!.Value, visit.CancellationToken) : null;
-        return logs.Count < partitions.Count || byTime?.Count < partitions.Count
-            ? throw new PageException(
-                StatusCodes.Status504GatewayTimeout,
-                $"The leaders of some partitions of {topic.Name} do not respond."
-            )
-            : logs.ToDictionary(
-                log => new TopicPartition(name, log.Partition),
-                log =>
-                    (long)
-                        Int128.Clamp(
-                            to switch
-                            {
-                                "start" => log.Start,
-                                "end" => log.End,
-                                "time" => byTime![log.Partition] < 0 ? log.End : byTime[log.Partition],
-                                "shift" => (Int128)findCommitted(new(name, log.Partition))!.Value + number!.Value,
-                                _ => number!.Value,
-                            },
-                            log.Start,
-                            log.End
-                        )
+        // A partition that a shift omits may be offline.
+        var partitions = topic
+            .Partitions.Select(each => new TopicPartition(name, each.Partition))
+            .Where(each =>
+                (only ?? each.Partition) == each.Partition && (target is not OffsetTarget.Shift || group.Committed.ContainsKey(each))
             );
+        return await visit.RequireLogsAsync(target, [.. partitions], visit.Options.CallTimeout);
     }
 }

@@ -1,5 +1,8 @@
+using Barnabas.Base;
+using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
@@ -28,6 +31,28 @@ internal static class ClusterReads
 
     public static Task<TopicInfo> RequireNamedTopicAsync(this Visit visit, string name) =>
         visit.RequireAsync(new($"the topic {name}", $"Describe on topic:{name}"), token => visit.Admin.Topics.DescribeAsync(name, token));
+
+    /// <summary>Reads the logs of one topic for a plan.</summary>
+    /// <exception cref="PageException">A leader does not respond in time.</exception>
+    public static async Task<OrderedDictionary<TopicPartition, LogOffsets>> RequireLogsAsync(
+        this Visit visit,
+        OffsetTarget target,
+        TopicPartition[] partitions,
+        TimeSpan timeout
+    )
+    {
+        try
+        {
+            return await target.ReadLogsAsync(visit.Admin, partitions, visit.CancellationToken).WaitAsync(timeout);
+        }
+        catch (Exception error) when (error is TimeoutException || (error is BarnabasException failure && failure.Error.IsRetriable()))
+        {
+            throw new PageException(
+                StatusCodes.Status504GatewayTimeout,
+                $"The leaders of some partitions of {partitions[0].Topic} do not respond."
+            );
+        }
+    }
 
     /// <summary>Describes the group that the request names.</summary>
     public static Task<GroupInfo> RequireGroupAsync(this Visit visit)

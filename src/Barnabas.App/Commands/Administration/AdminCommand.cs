@@ -5,6 +5,7 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.Commands.Administration;
@@ -105,15 +106,15 @@ internal static class AdminCommand
         return option;
     }
 
-    /// <summary>Resolves a position to an offset in each of the given partitions.</summary>
-    public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
+    /// <summary>Reads a position with the client settings of the command line.</summary>
+    public static Task<(OffsetTarget Target, OrderedDictionary<TopicPartition, LogOffsets> Logs)> ReadPositionAsync(
         Admin admin,
         ParseResult parsed,
         RecordPosition position,
         TopicPartition[] partitions,
         CancellationToken cancellationToken
     ) =>
-        position.FindAsync(
+        position.ReadAsync(
             admin,
             partitions,
             ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()),

@@ -7,6 +7,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Offsets;
 
 namespace Barnabas.App.Commands.Administration;
 
@@ -165,87 +166,40 @@ internal static class GroupCommands
         {
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
-            var group = parsed.GetValue(name)!;
             var position = parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null;
-            var isShare = await IsShareGroupAsync(admin, group, parsed.GetValue(share), token).ConfigureAwait(false);
-            var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
-
-            // A share group also knows the partitions in which it has acknowledged nothing yet.
-            var known = isShare ? (await admin.ShareGroups.GetOffsetsAsync(group, token).ConfigureAwait(false)).Keys : committed.Keys;
-            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. known.Order().Select(topicPartition => topicPartition.Topic)];
+            var group = await ResetGroup.ReadAsync(admin, parsed.GetValue(name)!, parsed.GetValue(share), token).ConfigureAwait(false);
+            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : await group.ListTopicsAsync(admin, token).ConfigureAwait(false);
             var found = await TopicLookup.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(found, parsed.GetValue(partition));
-            var offsets =
-                partitions.Length == 0
-                    ? new Dictionary<TopicPartition, long>()
-                    : await (
-                        position is null
-                            ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
-                            : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)
-                    ).ConfigureAwait(false);
-            if (offsets.Count == 0)
+            var shifted = new OffsetTarget.Shift(parsed.GetValue(shift) ?? 0);
+            var (target, logs) = position is null
+                ? (shifted, await shifted.ReadLogsAsync(admin, partitions, token).ConfigureAwait(false))
+                : await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
+            var plan = OffsetResetPlan.Create(group, target, logs);
+            if (plan.Offsets.Count == 0)
             {
                 throw new ArgumentException(
-                    $"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to"
+                    $"group '{group.Id}' has no committed offsets for these partitions; check its name, or use --topic with --to"
                 );
             }
 
             var table = new Table("topic", "partition", "from", "to");
-            foreach (var topicPartition in partitions)
+            foreach (var each in partitions)
             {
-                long? target = offsets.TryGetValue(topicPartition, out var offset) ? offset : null;
-                table.Add(topicPartition.Topic, topicPartition.Partition, committed.GetValueOrDefault(topicPartition)?.Offset, target);
+                table.Add(
+                    each.Topic,
+                    each.Partition,
+                    group.FindCommitted(each),
+                    plan.Offsets.TryGetValue(each, out var offset) ? offset : null
+                );
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
-                var moved = offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value));
-                await (
-                    isShare ? admin.ShareGroups.SetOffsetsAsync(group, offsets, token) : admin.Groups.SetOffsetsAsync(group, moved, token)
-                ).ConfigureAwait(false);
+                await plan.ExecuteAsync(admin, token).ConfigureAwait(false);
                 Console.Error.WriteLine("moved");
             }
         });
-    }
-
-    /// <summary>Returns whether a group is a share group, or is to be created as one.</summary>
-    /// <exception cref="ArgumentException">A share group is requested, and the group has another type.</exception>
-    private static async Task<bool> IsShareGroupAsync(Admin admin, string group, bool isRequested, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var kind = (await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Kind;
-            return kind == GroupKind.Share || !isRequested
-                ? kind == GroupKind.Share
-                : throw new ArgumentException($"{group} is a {$"{kind}".ToLowerInvariant()} group, not a share group; remove --share");
-        }
-        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
-        {
-            return isRequested;
-        }
-    }
-
-    /// <summary>
-    /// Returns the committed offsets plus the shift, clamped to each log's start and end. Partitions without a committed offset are
-    /// omitted.
-    /// </summary>
-    private static async Task<IReadOnlyDictionary<TopicPartition, long>> ShiftAsync(
-        Admin admin,
-        IReadOnlyDictionary<TopicPartition, GroupOffset> committed,
-        TopicPartition[] partitions,
-        long shift,
-        CancellationToken cancellationToken
-    )
-    {
-        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        return partitions
-            .Where(committed.ContainsKey)
-            .ToDictionary(
-                topicPartition => topicPartition,
-                topicPartition =>
-                    (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition])
-            );
     }
 
     private static Command Delete()

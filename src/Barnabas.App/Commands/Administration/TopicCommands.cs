@@ -319,7 +319,8 @@ internal static class TopicCommands
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             await RecordDeletion.CheckAsync(admin, topics.Select(topic => topic.Name), token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
-            var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
+            var (target, logs) = await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
+            var offsets = logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value);
             var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
             var table = new Table("topic", "partition", "start", "new start");
             Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, starts[item], offsets[item]));
