@@ -1,4 +1,5 @@
 using Barnabas.App.Records;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.KafkaScripts;
 
@@ -10,25 +11,19 @@ internal static class DeleteRecordsTool
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
-        var offsets = (await JsonEntry.ReadPartitionsAsync(arguments.GetRequired("offset-json-file"), token).ConfigureAwait(false))
-            .Select(each => (each.Partition, Offset: each.Entry.GetNumber("offset")))
-            .OrderBy(each => each.Partition)
-            .ToList();
+        var entries = await JsonEntry.ReadPartitionsAsync(arguments.GetRequired("offset-json-file"), token).ConfigureAwait(false);
+        var plan = RecordDeletionPlan.FromOffsets(entries.ToDictionary(each => each.Partition, each => each.Entry.GetNumber("offset")));
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         output.WriteLine("Executing records delete operation");
-        var deadline = admin.Calls.Begin(token);
-        var leaders = await admin.Calls.TryFindLeadersAsync([.. offsets.Select(each => each.Partition)], deadline).ConfigureAwait(false);
-        var starts = await admin
-            .Topics.TryDeleteRecordsAsync(offsets.Where(each => leaders[each.Partition].Failure is null).ToDictionary(), deadline)
-            .ConfigureAwait(false);
+        var starts = await plan.TryExecuteAsync(admin, token).ConfigureAwait(false);
         output.WriteLine("Records delete operation completed:");
-        foreach (var (partition, _) in offsets)
+        foreach (var (partition, start) in starts.OrderBy(each => each.Key))
         {
             output.WriteLine(
-                (leaders[partition].Failure ?? starts[partition].Failure) is { } failure
+                start.Failure is { } failure
                     ? $"partition: {partition}\terror: {JavaStyleError.From(failure)}"
-                    : $"partition: {partition}\tlow_watermark: {starts[partition].Value}"
+                    : $"partition: {partition}\tlow_watermark: {start.Value}"
             );
         }
 

@@ -2,6 +2,7 @@ using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Reading;
+using Barnabas.Operations.Offsets;
 using Barnabas.Operations.Text;
 using Barnabas.Operations.Topics;
 using Barnabas.WebConsole.Pages;
@@ -79,27 +80,32 @@ internal static class TopicChanges
         var topic = await visit.RequireTopicAsync();
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
-            await RecordDeletion.CheckAsync(visit.Admin, [topic.Name], visit.CancellationToken);
-
             // Records that arrive after the review are not deleted.
-            var logs =
+            var end = new OffsetTarget.End();
+            IReadOnlyDictionary<TopicPartition, LogOffsets> logs =
                 visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"
-                    ? OffsetRange.Parse(reviewed)
-                    : await ReadLogsAsync(visit, topic);
+                    ? OffsetRange
+                        .Parse(reviewed)
+                        .ToDictionary(log => new TopicPartition(topic.Name, log.Partition), log => new LogOffsets(log.Start, log.End))
+                    : await visit.RequireLogsAsync(
+                        end,
+                        [.. topic.Partitions.Select(each => new TopicPartition(topic.Name, each.Partition))],
+                        visit.Options.PageTimeout
+                    );
+            var deletion = await RecordDeletionPlan.CreateAsync(visit.Admin, end, logs, visit.CancellationToken);
+            var ranges = logs.Select(log => new OffsetRange(log.Key.Partition, log.Value.Start, deletion.Offsets[log.Key])).ToList();
             return new ChangePlan(visit.Format(new ShellCommand("topic purge", topic.Name).WithFlag("--execute")), async () =>
             {
                 RejectIfRecreated(visit, topic);
-                await visit.Visitor.Operator.Topics.DeleteRecordsAsync(
-                    logs.ToDictionary(log => new TopicPartition(topic.Name, log.Partition), log => log.End)
-                );
+                await deletion.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
                 return new($"Deleted the records of {topic.Name}");
             })
             {
                 Warning =
-                    $"This deletes {Plural.Format(logs.Sum(log => log.Length), "offset")} of {topic.Name}, and cannot be undone. "
+                    $"This deletes {Plural.Format(ranges.Sum(range => range.Length), "offset")} of {topic.Name}, and cannot be undone. "
                     + $"The topic remains.",
                 ConfirmedName = topic.Name,
-                Reviewed = $"{topic.Id} {OffsetRange.Format(logs)}",
+                Reviewed = $"{topic.Id} {OffsetRange.Format(ranges)}",
             };
         }) { IsReviewed = true };
     }
@@ -175,19 +181,5 @@ internal static class TopicChanges
             await creation.ExecuteAsync(visit.Visitor.Operator, CancellationToken.None);
             return new($"Created the topic {topic.Name}", Links.To("records", ("topic", topic.Name)));
         });
-    }
-
-    private static async Task<List<OffsetRange>> ReadLogsAsync(Visit visit, TopicInfo topic)
-    {
-        var logs = await new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout).GetRangesAsync(
-            [.. topic.Partitions.Select(each => each.Partition)],
-            visit.CancellationToken
-        );
-        return logs.Count == topic.Partitions.Count
-            ? logs
-            : throw new PageException(
-                StatusCodes.Status504GatewayTimeout,
-                $"The leaders of some partitions of {topic.Name} do not respond."
-            );
     }
 }

@@ -317,16 +317,14 @@ internal static class TopicCommands
         {
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            await RecordDeletion.CheckAsync(admin, topics.Select(topic => topic.Name), token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
             var (target, logs) = await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
-            var offsets = logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value);
-            var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
+            var plan = await RecordDeletionPlan.CreateAsync(admin, target, logs, token).ConfigureAwait(false);
             var table = new Table("topic", "partition", "start", "new start");
-            Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, starts[item], offsets[item]));
+            Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, logs[item].Start, plan.Offsets[item]));
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
-                await admin.Topics.DeleteRecordsAsync(offsets, token).ConfigureAwait(false);
+                await plan.ExecuteAsync(admin, token).ConfigureAwait(false);
                 Console.Error.WriteLine("records deleted");
             }
         });
