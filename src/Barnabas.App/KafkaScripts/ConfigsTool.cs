@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Options;
@@ -62,6 +63,7 @@ internal static class ConfigsTool
         if (changes is not null)
         {
             var plan = new ConfigPlan(new ConfigResource(kind, name!), changes);
+            PlanOutput.Warn(plan.Warnings);
             await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
             output.WriteLine(
                 name!.Length == 0

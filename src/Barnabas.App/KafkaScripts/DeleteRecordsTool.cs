@@ -1,3 +1,4 @@
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Operations.Topics;
 
@@ -13,6 +14,7 @@ internal static class DeleteRecordsTool
     {
         var entries = await JsonEntry.ReadPartitionsAsync(arguments.GetRequired("offset-json-file"), token).ConfigureAwait(false);
         var plan = RecordDeletionPlan.FromOffsets(entries.ToDictionary(each => each.Partition, each => each.Entry.GetNumber("offset")));
+        PlanOutput.Warn(plan.Warnings);
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         output.WriteLine("Executing records delete operation");

@@ -147,6 +147,7 @@ internal static class TopicsTool
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         foreach (var plan in ExcludeInternal(topics, arguments).ConvertAll(topic => new TopicGrowthPlan(topic, partitions)))
         {
+            PlanOutput.Warn(plan.Warnings);
             await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -155,6 +156,7 @@ internal static class TopicsTool
     {
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         var plan = new TopicDeletionPlan(ExcludeInternal(topics, arguments));
+        PlanOutput.Warn(plan.Warnings);
         await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
     }
 

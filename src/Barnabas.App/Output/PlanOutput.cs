@@ -29,6 +29,15 @@ internal static class PlanOutput
         return parsed.GetValue(execute);
     }
 
+    /// <summary>Prints the warnings of a plan to standard error.</summary>
+    public static void Warn(IEnumerable<string> warnings)
+    {
+        foreach (var warning in warnings)
+        {
+            ErrorOutput.Report($"warning: {warning}");
+        }
+    }
+
     /// <summary>Says why there is nothing to do. JSON output stays valid: it has no rows.</summary>
     public static void PrintEmpty(ParseResult parsed, Table empty, Option<string?> format, string reason)
     {

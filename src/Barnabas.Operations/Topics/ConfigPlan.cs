@@ -13,14 +13,17 @@ internal sealed class ConfigPlan
     {
         (Resource, Values) = (resource, values);
         var state = resource.Kind == ConfigKind.Topic ? StateTopics.Find(resource.Name) : null;
-        foreach (var (key, safe) in state?.SafeSettings ?? [])
-        {
-            if (values.TryGetValue(key, out var value) && value?.Trim() != safe)
-            {
-                StateLoss.Check(resource.Name, $"a {key} other than {safe}", allowsInternal);
-            }
-        }
+        Warnings =
+        [
+            .. from safe in state?.SafeSettings ?? []
+            where values.TryGetValue(safe.Key, out var value) && value?.Trim() != safe.Value
+            from warning in StateLoss.Check(resource.Name, $"a {safe.Key} other than {safe.Value}", allowsInternal)
+            select $"{warning}. Only {safe.Key}={safe.Value} keeps the state",
+        ];
     }
+
+    /// <summary>The state that the change destroys.</summary>
+    public IReadOnlyList<string> Warnings { get; }
 
     /// <summary>The resource whose configuration changes.</summary>
     public ConfigResource Resource { get; }

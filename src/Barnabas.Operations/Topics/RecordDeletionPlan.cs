@@ -10,10 +10,22 @@ internal sealed class RecordDeletionPlan
 {
     private const string PolicyKey = "cleanup.policy";
 
-    private RecordDeletionPlan(IReadOnlyDictionary<TopicPartition, long> offsets) => Offsets = offsets;
+    private RecordDeletionPlan(IReadOnlyDictionary<TopicPartition, long> offsets, bool allowsInternal)
+    {
+        Offsets = offsets;
+        Warnings =
+        [
+            .. Topics.SelectMany(topic => StateLoss.Check(topic, "deleting its records", allowsInternal, "Brokers do not allow that")),
+        ];
+    }
+
+    /// <summary>The state that the change destroys.</summary>
+    public IReadOnlyList<string> Warnings { get; }
 
     /// <summary>The new log start offsets. Records that arrive after the planning are not deleted.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Offsets { get; }
+
+    private IEnumerable<string> Topics => Offsets.Keys.Select(partition => partition.Topic).Distinct();
 
     /// <summary>
     /// Plans to delete the records before a target. It explains in advance why brokers would reject DeleteRecords, whose response has only
@@ -27,12 +39,16 @@ internal sealed class RecordDeletionPlan
         CancellationToken cancellationToken
     )
     {
-        await CheckAsync(admin, [.. logs.Keys.Select(partition => partition.Topic).Distinct()], cancellationToken).ConfigureAwait(false);
-        return new(logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value));
+        var plan = new RecordDeletionPlan(
+            logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value),
+            allowsInternal: false
+        );
+        await CheckConfigsAsync(admin, plan.Topics, cancellationToken).ConfigureAwait(false);
+        return plan;
     }
 
     /// <summary>Plans exact offsets, or -1 for the end, and leaves the rejection of each partition to its leader.</summary>
-    public static RecordDeletionPlan FromOffsets(IReadOnlyDictionary<TopicPartition, long> offsets) => new(offsets);
+    public static RecordDeletionPlan FromOffsets(IReadOnlyDictionary<TopicPartition, long> offsets) => new(offsets, allowsInternal: true);
 
     /// <summary>Deletes the records.</summary>
     /// <exception cref="AdminException">The deletion failed for some partitions.</exception>
@@ -50,13 +66,8 @@ internal sealed class RecordDeletionPlan
         return Offsets.Keys.ToDictionary(each => each, each => leaders[each].Failure is { } failure ? new(default, failure) : starts[each]);
     }
 
-    private static async Task CheckAsync(Admin admin, string[] topics, CancellationToken cancellationToken)
+    private static async Task CheckConfigsAsync(Admin admin, IEnumerable<string> topics, CancellationToken cancellationToken)
     {
-        foreach (var topic in topics)
-        {
-            StateLoss.Check(topic, "deleting its records", allowsInternal: false, "Brokers do not allow that");
-        }
-
         var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics, cancellationToken).ConfigureAwait(false);
         foreach (var (topic, result) in configs.Where(config => config.Value.Failure is null))
         {

@@ -43,10 +43,14 @@ internal sealed class TopicCreationPlan
 
     private static void Check(NewTopic topic)
     {
+        // A new topic has no state to lose, and the other owners reject an unsafe topic before they write to it.
+        if (StateTopics.Find(topic.Name) is not { Owner: StateOwner.Coordinator } state)
+        {
+            return;
+        }
+
         // The default of retention.bytes is safe.
-        var required = (StateTopics.Find(topic.Name)?.SafeSettings ?? []).Where(safe =>
-            safe.Key != "retention.bytes" || topic.Configs.ContainsKey(safe.Key)
-        );
+        var required = state.SafeSettings.Where(safe => safe.Key != "retention.bytes" || topic.Configs.ContainsKey(safe.Key));
         if (required.Any(safe => topic.Configs.GetValueOrDefault(safe.Key)?.Trim() != safe.Value))
         {
             var settings = string.Join(" and ", required.Select(safe => $"{safe.Key}={safe.Value}"));

@@ -13,11 +13,11 @@ internal sealed class TopicDeletionPlan
     public TopicDeletionPlan(IReadOnlyList<TopicInfo> topics, bool allowsInternal = false)
     {
         _topics = topics;
-        foreach (var topic in topics)
-        {
-            StateLoss.Check(topic.Name, "deleting it", allowsInternal);
-        }
+        Warnings = [.. topics.SelectMany(topic => StateLoss.Check(topic.Name, "deleting it", allowsInternal))];
     }
+
+    /// <summary>The state that the change destroys.</summary>
+    public IReadOnlyList<string> Warnings { get; }
 
     /// <summary>
     /// Returns the number of offsets in each topic. It is null if a partition is unavailable, which must not prevent the deletion.

@@ -11,12 +11,13 @@ internal sealed class TopicGrowthPlan
     public TopicGrowthPlan(TopicInfo topic, int count, bool allowsInternal = false)
     {
         (Topic, Count) = (topic, count);
-        if (!IsEmpty)
-        {
-            // A coordinator finds its state by a hash over the partition count.
-            StateLoss.Check(topic.Name, "adding partitions to it", allowsInternal);
-        }
+
+        // A coordinator finds its state by a hash over the partition count, and the other owners require the count that they created.
+        Warnings = IsEmpty ? [] : StateLoss.Check(topic.Name, "adding partitions to it", allowsInternal);
     }
+
+    /// <summary>The state that the change destroys.</summary>
+    public IReadOnlyList<string> Warnings { get; }
 
     /// <summary>The topic before the change.</summary>
     public TopicInfo Topic { get; }

@@ -27,6 +27,9 @@ internal sealed record ChangePlan(string Command, Func<Task<ChangeResult>> Execu
     /// <summary>The consequence that a review shows, or null.</summary>
     public string? Warning { get; init; }
 
+    /// <summary>The warnings about the state of a capture, a mirror or the like, which a review shows above the table.</summary>
+    public IReadOnlyList<string> StateWarnings { get; init; } = [];
+
     /// <summary>The table that a review shows, or null.</summary>
     public Grid? Details { get; init; }
 

@@ -55,7 +55,10 @@ internal static class ChangeFlow
                     Tone = plan is null || !change.IsReviewed ? Tone.Accent : Tone.None,
                     Links = plan is null || !change.IsReviewed ? [change.Parent with { Text = "Cancel" }] : [],
                 };
-        Block?[] review = plan is null || !change.IsReviewed ? [] : [plan.Details, CreateConfirmation(visit, change, plan, fields)];
+        var loss = plan is { StateWarnings: [_, ..] warnings }
+            ? new Notice(Tone.Danger, "This change destroys state") { Items = warnings }
+            : null;
+        Block?[] review = plan is null || !change.IsReviewed ? [] : [loss, plan.Details, CreateConfirmation(visit, change, plan, fields)];
         await PageWriter.SendAsync(
             visit,
             route.Section,

@@ -49,6 +49,7 @@ internal static class ConfigChanges
                 return new(changes[key] is null ? $"Removed the override of {key}" : $"Set {key} to '{changes[key]}'");
             })
             {
+                StateWarnings = plan.Warnings,
                 Details = new Grid(
                     "Plan",
                     ["Key", "Current value", "New value"],

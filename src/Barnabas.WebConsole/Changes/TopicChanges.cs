@@ -58,6 +58,7 @@ internal static class TopicChanges
                         $"{topic.Name} will have {Figures.Count(count)} partitions instead of {Figures.Count(topic.Partitions.Count)}. "
                         + $"A key may then "
                         + "map to another partition, and partitions cannot be removed.",
+                    StateWarnings = growth.Warnings,
                 }
             );
         })
@@ -104,6 +105,7 @@ internal static class TopicChanges
                 Warning =
                     $"This deletes {Plural.Format(ranges.Sum(range => range.Length), "offset")} of {topic.Name}, and cannot be undone. "
                     + $"The topic remains.",
+                StateWarnings = deletion.Warnings,
                 ConfirmedName = topic.Name,
                 Reviewed = $"{topic.Id} {OffsetRange.Format(ranges)}",
             };
@@ -124,6 +126,7 @@ internal static class TopicChanges
             Warning =
                 $"This deletes {topic.Name} with its {Plural.Format(topic.Partitions.Count, "partition")} and all their records, "
                 + $"and cannot be undone.",
+            StateWarnings = deletion.Warnings,
             ConfirmedName = topic.Name,
             Reviewed = $"{topic.Id}",
         };

@@ -143,6 +143,7 @@ internal static class ConfigCommands
     {
         var before = await DescribeAsync(admin, plan.Resource, cancellationToken).ConfigureAwait(false);
         await CheckKeysAsync(admin, plan.Resource, before, plan.Values.Keys, cancellationToken).ConfigureAwait(false);
+        PlanOutput.Warn(plan.Warnings);
         await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
         var table = new Table("setting", "from", "to");
         foreach (var (key, value) in plan.Values)

@@ -293,6 +293,7 @@ internal static class TopicCommands
                 continue;
             }
 
+            PlanOutput.Warn(plan.Warnings);
             await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
             Console.Error.WriteLine($"topic {plan.Topic.Name} now has {plan.Count} partitions; a key may now map to a different partition");
         }
@@ -320,6 +321,7 @@ internal static class TopicCommands
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
             var (target, logs) = await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
             var plan = await RecordDeletionPlan.CreateAsync(admin, target, logs, token).ConfigureAwait(false);
+            PlanOutput.Warn(plan.Warnings);
             var table = new Table("topic", "partition", "start", "new start");
             Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, logs[item].Start, plan.Offsets[item]));
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
@@ -346,6 +348,7 @@ internal static class TopicCommands
                     .FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                     .ConfigureAwait(false);
                 var plan = new TopicDeletionPlan(topics, parsed.GetValue(allowInternal));
+                PlanOutput.Warn(plan.Warnings);
                 var table = new Table("topic", "partitions", "records");
                 var counts = await plan.CountRecordsAsync(admin, Console.Error.WriteLine, token).ConfigureAwait(false);
                 foreach (var (topic, count) in topics.Zip(counts))
