@@ -39,12 +39,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
     private async Task<List<Finding>> CheckConfigsAsync(CancellationToken cancellationToken)
     {
         var names = cluster.Topics.Select(topic => topic.Name).ToList();
-        var states = (
-            from name in names
-            let state = StateTopics.Find(name)
-            where state is { Owner: StateOwner.Coordinator }
-            select (name, state)
-        ).ToList();
+        var states = (from name in names let state = StateTopics.Find(name) where state is not null select (name, state)).ToList();
         string[] keys = [.. states.SelectMany(each => each.state.SafeSettings).Select(safe => safe.Key).Append(MinIsrKey).Distinct()];
         var (values, denied) = await admin.Configs.ReadTopicValuesAsync(names, keys, null, cancellationToken).ConfigureAwait(false);
         List<Finding> findings =

@@ -101,6 +101,22 @@ public sealed class StateTopicWarningTests : IAsyncLifetime
         Assert.Contains("Deleted the topic", (await browser.SubmitAsync(review, "Delete topic", ("confirmation", Topic))).Text);
     }
 
+    [Fact]
+    public async Task Doctor_reports_a_cleanup_that_deletes_state_and_its_advice_repairs_it()
+    {
+        string[] topics = ["_capture.shop", "_mirror.dr", "_schemas"];
+        await Task.WhenAll(topics.Select(CreateCompactedAsync));
+        Assert.Empty(await FindAsync());
+        await RunAsync($"topic alter {string.Join(' ', topics)} -c cleanup.policy=delete -c retention.ms=1000");
+        var findings = await FindAsync();
+        Assert.All(topics, topic => Assert.Single(findings, line => line.Contains($"the cleanup of {topic} ")));
+        await PrintedCommands.ApplyAllAsync(string.Join('\n', findings), _console.Brokers);
+        Assert.Empty(await FindAsync());
+
+        async Task<string[]> FindAsync() =>
+            [.. (await RunAsync("doctor")).Output.Split('\n').Where(line => line.Contains("deletes current state"))];
+    }
+
     private Task CreateCompactedAsync(string topic) =>
         _console.Admin.Topics.CreateAsync(
             new NewTopic(topic, 1) { Configs = new Dictionary<string, string> { ["cleanup.policy"] = "compact" } }
