@@ -121,7 +121,6 @@ internal sealed class OffsetLookup
             _inFlight++;
             SendListOffsets(
                 view,
-                leader.Key,
                 [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))],
                 remainingMs
             );
@@ -143,10 +142,12 @@ internal sealed class OffsetLookup
         _core.Metadata.Refresh();
     }
 
-    private void SendListOffsets(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) =>
+    private void SendListOffsets(ClusterView view, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) =>
         new RetryingRequest<ListOffsetsResponse>
         {
-            Target = new RequestTarget.Node(node),
+            // After a failover, a request for the old node would wait until its deadline. The new leader rejects the old epoch instead,
+            // which starts the next round.
+            Target = new RequestTarget.Leader(partitions[0].Key.Topic, partitions[0].Key.Partition),
             CreateRequest = _ => new ListOffsetsRequest
             {
                 ReplicaId = -1,
