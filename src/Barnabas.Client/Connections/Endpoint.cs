@@ -16,6 +16,9 @@ internal enum ConnectionUse
 
     /// <summary>Fetches, which the broker parks until records are available.</summary>
     Fetch,
+
+    /// <summary>A health check whose request waits on a shared connection, for example after a produce request.</summary>
+    Probe,
 }
 
 /// <summary>The connection to one broker for one purpose, and its reconnect backoff. Owned by the client's loop.</summary>

@@ -57,14 +57,14 @@ internal sealed class EndpointPool
     /// Chooses a broker, in this order of preference: connected, not connected, recently failed. The bootstrap servers are candidates too,
     /// because all broker addresses may have changed.
     /// </summary>
-    public Endpoint ChooseAny(ClusterView view, IReadOnlyCollection<Endpoint> alreadyTried)
+    public Endpoint ChooseAny(ClusterView view, IReadOnlyCollection<Endpoint> alreadyTried, ConnectionUse use = ConnectionUse.Shared)
     {
         Endpoint? best = null;
         var bestRank = (0L, 0.0);
         IEnumerable<BrokerAddress> brokers = IsBootstrapping ? [] : view.Brokers.Values;
         foreach (var address in _settings.AllowsRebootstrap || view.Brokers.Count == 0 ? brokers.Concat(_settings.Bootstrap) : brokers)
         {
-            var endpoint = GetOrAdd(address);
+            var endpoint = GetOrAdd(address, use);
             var rank =
                 (alreadyTried.Contains(endpoint) ? 1L << 40 : 0)
                 + (endpoint.Connection is { } busy && (busy.IsOverdue || busy.ThrottledUntilUs > _loop.NowUs) ? 1L << 16 : 0)

@@ -16,8 +16,10 @@ internal abstract record RequestTarget
     /// <summary>Any broker, without hedging: for requests that change state.</summary>
     public static RequestTarget AnyWithoutHedging { get; } = new UnhedgedBroker();
 
-    /// <summary>Any broker. If it is slow to respond, the request is also sent to another broker.</summary>
-    public sealed record AnyBroker : RequestTarget;
+    /// <summary>Any broker. While no broker responds, the request is also sent to further ones.</summary>
+    /// <param name="HedgeDelayMs">The time between two attempts, or null for the client's setting.</param>
+    /// <param name="HedgeUse">The connections for the further attempts.</param>
+    public sealed record AnyBroker(int? HedgeDelayMs = null, ConnectionUse HedgeUse = ConnectionUse.Shared) : RequestTarget;
 
     /// <summary>Any broker. Another broker is tried only after a failure.</summary>
     public sealed record UnhedgedBroker : RequestTarget;

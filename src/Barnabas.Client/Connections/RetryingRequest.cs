@@ -20,12 +20,15 @@ internal interface IPendingRequest
 internal sealed class RetryingRequest<TResponse> : IPendingRequest
     where TResponse : class, IMessage<TResponse>
 {
-    private readonly List<Endpoint> _triedEndpoints = [];
+    /// <summary>Enough to get past a busy connection and two hung brokers, each of which also has a bootstrap address.</summary>
+    private const int MaxConcurrentAttempts = 6;
+
+    private readonly List<Endpoint> _triedEndpoints = [],
+        _outstanding = [];
     private ClientCore _core = null!;
     private LoopTimer _retryTimer = null!,
         _deadline = null!;
-    private int _attempts,
-        _outstanding;
+    private int _attempts;
     private Connection? _lastConnection;
     private bool _isCompleted,
         _needsController;
@@ -99,7 +102,7 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 
     /// <summary>Returns why the request is still waiting for its target or for a connection, or null. Call it on the loop.</summary>
     public CallFailure? FindUnreachable() =>
-        _isCompleted || (_outstanding > 0 && _lastConnection?.ApiVersions is not null) ? null : FindLookupFailure() ?? LastFailure;
+        _isCompleted || (_outstanding.Count > 0 && _lastConnection?.ApiVersions is not null) ? null : FindLookupFailure() ?? LastFailure;
 
     /// <summary>Resumes after the lookup of the target has succeeded or failed. Call it on the loop.</summary>
     internal void Resume(CallFailure? failure)
@@ -147,20 +150,21 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
             return;
         }
 
-        if (_outstanding > 0 && _triedEndpoints.Contains(endpoint))
+        if (Target is RequestTarget.AnyBroker any)
         {
-            return; // No other broker is available for a hedged attempt.
+            _retryTimer.Set(any.HedgeDelayMs ?? _core.Settings.HedgeDelayMs);
+        }
+
+        if (_outstanding.Contains(endpoint) || _outstanding.Count == MaxConcurrentAttempts)
+        {
+            return; // No further hedged attempt is possible until one of these ends.
         }
 
         _attempts++;
-        _outstanding++;
+        _outstanding.Add(endpoint);
         _triedEndpoints.Add(endpoint);
         _lastConnection = endpoint.Open();
-        _lastConnection.Send(new Attempt(this), AttemptTimeoutMs > 0 ? AttemptTimeoutMs : _core.Settings.RequestTimeoutMs);
-        if (Target is RequestTarget.AnyBroker && _outstanding == 1)
-        {
-            _retryTimer.Set(_core.Settings.HedgeDelayMs);
-        }
+        _lastConnection.Send(new Attempt(this, endpoint), AttemptTimeoutMs > 0 ? AttemptTimeoutMs : _core.Settings.RequestTimeoutMs);
     }
 
     /// <summary>
@@ -195,13 +199,14 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
                 when _needsController && _core.Metadata.View is var view && view.Brokers.TryGetValue(view.ControllerId, out var controller):
                 return _core.Endpoints.GetOrAdd(controller, Use);
             default:
-                return _core.Endpoints.ChooseAny(_core.Metadata.View, _triedEndpoints);
+                var use = Target is RequestTarget.AnyBroker any && _outstanding.Count > 0 ? any.HedgeUse : ConnectionUse.Shared;
+                return _core.Endpoints.ChooseAny(_core.Metadata.View, _triedEndpoints, use);
         }
     }
 
     private void OnAttemptCompleted(Attempt attempt)
     {
-        _outstanding--;
+        _outstanding.Remove(attempt.Endpoint);
         if (_isCompleted)
         {
             return;
@@ -235,7 +240,7 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
         {
             TrySend();
         }
-        else if (_outstanding == 0)
+        else if (_outstanding.Count == 0)
         {
             ScheduleRetry(error.IsRetriable() ? failure : failure with { Error = ErrorCode.NetworkException });
         }
@@ -287,13 +292,15 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     }
 
     /// <summary>One attempt on one connection.</summary>
-    private sealed class Attempt(RetryingRequest<TResponse> request)
+    private sealed class Attempt(RetryingRequest<TResponse> request, Endpoint endpoint)
         : ConnectionCall(
             request.Api.Key,
             Math.Max(request.MinVersion, request.Api.Lowest),
             Math.Min(request.MaxVersion, request.Api.LatestStable)
         )
     {
+        public Endpoint Endpoint => endpoint;
+
         public TResponse? Response { get; private set; }
 
         public override int TrailingThrottleTimeMs =>
