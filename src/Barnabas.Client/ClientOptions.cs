@@ -226,6 +226,9 @@ public abstract class ClientOptions
     /// <inheritdoc cref="ConnectionSettings.HedgeDelayMs"/>
     internal int HedgeDelayMs { get; set; } = ConnectionSettings.DefaultHedgeDelayMs;
 
+    /// <inheritdoc cref="ConnectionSettings.MinPartitionOutageMs"/>
+    internal int MinPartitionOutageMs { get; set; } = ConnectionSettings.DefaultMinPartitionOutageMs;
+
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
@@ -311,6 +314,7 @@ public abstract class ClientOptions
             MaxHandshakeDisconnects = MaxHandshakeDisconnects,
             OnDataLoss = WarnAlways,
             HedgeDelayMs = HedgeDelayMs,
+            MinPartitionOutageMs = MinPartitionOutageMs,
             OnInformation = message => Invoke(OnInformation, message),
             AllowsRebootstrap = AllowsRebootstrap,
         };

@@ -11,12 +11,13 @@ namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
 /// Reports the failure status when a hosted consumer cannot read or a client gets no response from any broker within five seconds. Reports
-/// <see cref="HealthStatus.Degraded"/> while a partition is stuck at a failing record, a consumer lacks its topic or its coordinator, or a
-/// retry or dead-letter topic has not been writable since the start. Safe from any thread.
+/// <see cref="HealthStatus.Degraded"/> while a partition cannot be fetched or is stuck at a failing record, a consumer lacks its topic or
+/// its coordinator, or a retry or dead-letter topic has not been writable since the start. Safe from any thread.
 /// </summary>
 public sealed class BarnabasHealthCheck : IHealthCheck
 {
-    private const int ProbeTimeoutMs = 5000;
+    private const int ProbeTimeoutMs = 5000,
+        ProbeAttempts = 10;
 
     /// <summary>Longer than the failover of a coordinator.</summary>
     private const int MinOutageMs = 10_000;
@@ -39,18 +40,27 @@ public sealed class BarnabasHealthCheck : IHealthCheck
             }
         }
 
-        var clients = _services
-            .GetServices<RegisteredClient>()
-            .Select(client => client.Resolve(_services))
-            .Concat(_consumers.Select(consumer => consumer.Client));
+        ClientCore[] injected = [.. _services.GetServices<RegisteredClient>().Select(client => client.Resolve(_services)).Distinct()];
+        var clients = injected.Concat(_consumers.Select(consumer => consumer.Client));
         var errors = await Task.WhenAll(clients.Select(client => ProbeAsync(client, cancellationToken))).ConfigureAwait(false);
         if (Array.Find(errors, error => error is not null) is { } unreachable)
         {
             return new HealthCheckResult(failed, $"No broker responds: {unreachable.Message}", unreachable);
         }
 
-        var outages = await Task.WhenAll(_consumers.Select(each => FindOutageAsync(each.Health, each.Client, cancellationToken)))
-            .ConfigureAwait(false);
+        var ofHosted = _consumers.Select(each =>
+            FindOutageAsync(
+                each.Client,
+                () =>
+                    each.Health.FindOutage(
+                        Math.Min(MinOutageMs, each.Client.Settings.RequestTimeoutMs),
+                        each.Client.FindFetchOutage?.Invoke()
+                    ),
+                cancellationToken
+            )
+        );
+        var ofInjected = injected.Select(client => FindOutageAsync(client, () => client.FindFetchOutage?.Invoke(), cancellationToken));
+        var outages = await Task.WhenAll(ofHosted.Concat(ofInjected)).ConfigureAwait(false);
         string[] problems =
         [
             .. outages.OfType<string>(),
@@ -66,7 +76,7 @@ public sealed class BarnabasHealthCheck : IHealthCheck
     /// <summary>Includes the topics that a hosted consumer writes in the check.</summary>
     internal void Add(FailedRecordForwarder forwarder) => _forwarders.Enqueue(forwarder);
 
-    private static async Task<string?> FindOutageAsync(ConsumerHealth health, ClientCore client, CancellationToken cancellationToken)
+    private static async Task<string?> FindOutageAsync(ClientCore client, Func<string?> find, CancellationToken cancellationToken)
     {
         if (client.DisposedFailure is not null)
         {
@@ -75,7 +85,7 @@ public sealed class BarnabasHealthCheck : IHealthCheck
 
         try
         {
-            var outage = client.CallAsync(() => health.FindOutage(Math.Min(MinOutageMs, client.Settings.RequestTimeoutMs)));
+            var outage = client.CallAsync(find);
             return await outage.WaitAsync(TimeSpan.FromMilliseconds(ProbeTimeoutMs), cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
@@ -85,17 +95,21 @@ public sealed class BarnabasHealthCheck : IHealthCheck
         }
     }
 
-    /// <summary>Sends a Metadata request over the client's own connections, so that its addresses and credentials are tested.</summary>
+    /// <summary>
+    /// Sends a Metadata request over the client's own connections, so that its addresses and credentials are tested. Further attempts use
+    /// separate connections, because one hung follower makes produce requests and commits block the connections to all other brokers.
+    /// </summary>
     private static async Task<BarnabasException?> ProbeAsync(ClientCore client, CancellationToken cancellationToken)
     {
+        var timeoutMs = Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs);
         try
         {
             await client
                 .SendAsync<MetadataResponse>(
-                    RequestTarget.Any,
+                    new RequestTarget.AnyBroker(Math.Max(1, timeoutMs / ProbeAttempts), ConnectionUse.Probe),
                     _ => new MetadataRequest { Topics = [] },
                     _ => ErrorCode.None,
-                    Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs),
+                    timeoutMs,
                     cancellationToken
                 )
                 .ConfigureAwait(false);

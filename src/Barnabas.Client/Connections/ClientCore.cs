@@ -35,6 +35,9 @@ internal sealed class ClientCore : IAsyncDisposable
 
     public CoordinatorCache Coordinators { get; }
 
+    /// <summary>Describes the partitions that a consumer cannot fetch, for health checks. Null for other clients.</summary>
+    public Func<string?>? FindFetchOutage { get; set; }
+
     /// <summary>The incomplete requests, which are failed on disposal so that no caller waits forever.</summary>
     public HashSet<IPendingRequest> PendingRequests { get; } = [];
 

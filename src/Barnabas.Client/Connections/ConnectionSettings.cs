@@ -6,7 +6,8 @@ namespace Barnabas.Client.Connections;
 /// <summary>The settings that all connections of a client share. Immutable.</summary>
 internal sealed record ConnectionSettings
 {
-    public const int DefaultHedgeDelayMs = 2000;
+    public const int DefaultHedgeDelayMs = 2000,
+        DefaultMinPartitionOutageMs = 10_000;
 
     public required BrokerAddress[] Bootstrap { get; init; }
 
@@ -18,7 +19,7 @@ internal sealed record ConnectionSettings
     public int RequestTimeoutMs { get; init; } = 30_000;
 
     /// <summary>
-    /// The time without a response after which a read-only request that any broker can serve is also sent to a second broker (hedging).
+    /// The time without a response after which a read-only request that any broker can serve is also sent to another broker (hedging).
     /// </summary>
     public int HedgeDelayMs { get; init; } = DefaultHedgeDelayMs;
 
@@ -27,6 +28,9 @@ internal sealed record ConnectionSettings
     /// cluster.
     /// </summary>
     public int OverdueMs { get; init; } = 1000;
+
+    /// <summary>The time after which a consumer reports a partition that it cannot fetch. It is longer than a leader's failover.</summary>
+    public int MinPartitionOutageMs { get; init; } = DefaultMinPartitionOutageMs;
 
     /// <summary>Whether the client may return to the bootstrap servers after it has discovered the brokers.</summary>
     public bool AllowsRebootstrap { get; init; } = true;

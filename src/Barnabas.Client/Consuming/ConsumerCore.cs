@@ -23,6 +23,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private readonly List<PendingRevocation> _revocations = [];
     private readonly RecordCursor _cursor;
     private readonly TopicWatch _topics;
+    private readonly FetchWatch _fetches;
     private readonly LagMonitor _lag;
     private readonly PartitionEnds? _ends;
     private readonly LoopTimer _batchDeadline,
@@ -48,6 +49,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
         Errors = new ReadErrors(Buffer);
         _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
+        _fetches = new FetchWatch(core, settings, FindObstacles);
+        core.FindFetchOutage = _fetches.FindOutage;
         _lag = new LagMonitor(core, settings, _assigned);
         _ends = settings.OnPartitionEnd is { } onEnd ? new PartitionEnds(core, onEnd) : null;
         _batchDeadline = new LoopTimer(core.Loop, FlushBatch);
@@ -319,6 +322,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         _isClosed = true;
         _lag.Close();
+        _fetches.Close();
         Buffer.End(null);
 
         // A blocked call would use up the disposal timeout, so that the listener could not commit and the member would not leave.
@@ -352,6 +356,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         }
 
         _lag.Start();
+        _fetches.Start();
         foreach (var partition in partitions)
         {
             _fetcher.Add(new AssignedPartition(partition));
@@ -681,6 +686,17 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 _fetcher.SendFetches();
             }
         );
+    }
+
+    private IEnumerable<(TopicPartition, FetchObstacle)> FindObstacles(FetchWatch watch)
+    {
+        foreach (var assigned in _assigned.Values)
+        {
+            if (_fetcher.FindObstacle(assigned, watch) is { } obstacle)
+            {
+                yield return (assigned.TopicPartition, obstacle);
+            }
+        }
     }
 
     private bool LacksPosition(AssignedPartition assigned) => assigned is { Run: null, IsRevoking: false } && IsAssigned(assigned);

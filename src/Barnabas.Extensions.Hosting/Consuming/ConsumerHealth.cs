@@ -44,7 +44,12 @@ internal sealed class ConsumerHealth(string name, Func<long, string?> findOutage
     }
 
     /// <summary>Describes an outage that has lasted for at least this time, or returns null. Call it on the client's loop.</summary>
-    public string? FindOutage(long minMs) => findOutage(minMs) is { } outage ? $"the consumer {name} is waiting: {outage}" : null;
+    /// <param name="minMs">The time.</param>
+    /// <param name="ofPartitions">The outage of single partitions, or null. A failed broker often causes both kinds.</param>
+    public string? FindOutage(long minMs, string? ofPartitions) =>
+        string.Join("; ", new[] { findOutage(minMs), ofPartitions }.OfType<string>()) is { Length: > 0 } outage
+            ? $"the consumer {name} is waiting: {outage}"
+            : null;
 
     public string[] FindStuckPartitions()
     {

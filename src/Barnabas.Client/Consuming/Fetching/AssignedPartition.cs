@@ -86,6 +86,9 @@ internal sealed class AssignedPartition(TopicPartition partition)
     /// <summary>The number of consecutive errors.</summary>
     public int ConsecutiveFailures { get; set; }
 
+    /// <summary>The retriable error of the last fetch, or null.</summary>
+    public FetchFailure? RetriedFailure { get; set; }
+
     /// <summary>The preferred read replica that the leader named, or -1 to fetch from the leader.</summary>
     public int PreferredReplica
     {
@@ -156,6 +159,7 @@ internal sealed class AssignedPartition(TopicPartition partition)
         }
 
         Replaced = null;
+        RetriedFailure = null;
         Source = PositionSource.Fetch;
         ConsecutiveFailures = 0;
     }

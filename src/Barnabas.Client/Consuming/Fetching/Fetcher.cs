@@ -140,6 +140,32 @@ internal sealed class Fetcher
     public void BackOff(AssignedPartition assigned) =>
         assigned.BackoffUntilUs = _core.Loop.DueIn(Math.Max(1, _core.GetRetryBackoffMs(++assigned.ConsecutiveFailures)));
 
+    /// <summary>Returns why a partition cannot be fetched, or null if it can or the consumer does not want to fetch it.</summary>
+    public FetchObstacle? FindObstacle(AssignedPartition assigned, FetchWatch watch)
+    {
+        // The read loop reports a final error, and the rebalance listener's failures cause their own warnings.
+        if (assigned is not { IsPaused: false, IsHeld: false, IsRevoking: false, AwaitsListener: false, Failure: null })
+        {
+            return null;
+        }
+
+        var (topic, index) = (assigned.TopicPartition.Topic, assigned.TopicPartition.Partition);
+        if (_core.Metadata.FindLeader(topic, index) is not { } leader)
+        {
+            return watch.DescribeMissingLeader(assigned.TopicPartition);
+        }
+
+        if (!assigned.IsFetchable)
+        {
+            return new FetchObstacle($"the position cannot be looked up at the group's coordinator or at the leader {leader}");
+        }
+
+        var node = assigned.PreferredReplica >= 0 ? assigned.PreferredReplica : _core.Metadata.View.Topics[topic].Partitions[index].Leader;
+        return (
+            _sources.GetValueOrDefault(node) is { } source ? watch.FindInBroker(source.Pending, source.Failure, source.LastSuccessUs) : null
+        ) ?? watch.FindRecent(assigned.RetriedFailure);
+    }
+
     /// <summary>Stops fetching. Late responses are dropped.</summary>
     public void Close()
     {
@@ -174,7 +200,7 @@ internal sealed class Fetcher
         var nextUs = _preferenceExpiresUs;
         foreach (var source in _sources.Values)
         {
-            if (source.IsInFlight || source.Requested.WantedCount == 0)
+            if (source.Pending is not null || source.Requested.WantedCount == 0)
             {
                 continue;
             }
@@ -376,17 +402,15 @@ internal sealed class Fetcher
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(maxBytes, (long)source.Requested.WantedCount * _settings.MaxPartitionFetchBytes);
-        source.IsInFlight = true;
         _expectedBytes = _expectedBytes + expected;
         var endpoint = _core.Endpoints.GetOrAdd(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
-        endpoint
-            .Open()
-            .Send(new FetchCall(request, source.Requested.HasTopicIds, call =>
-                {
-                    source.IsInFlight = false;
-                    _expectedBytes = _expectedBytes - expected;
-                    OnResponse(source, call);
-                }), (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
+        source.Pending = endpoint.Open();
+        source.Pending.Send(new FetchCall(request, source.Requested.HasTopicIds, call =>
+            {
+                source.Pending = null;
+                _expectedBytes = _expectedBytes - expected;
+                OnResponse(source, call);
+            }), (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
     }
 
     private void OnResponse(Source source, FetchCall call)
@@ -405,7 +429,7 @@ internal sealed class Fetcher
         }
         else
         {
-            source.ConsecutiveFailures = 0;
+            (source.ConsecutiveFailures, source.Failure, source.LastSuccessUs) = (0, null, _core.Loop.NowUs);
             foreach (var result in call.Partitions)
             {
                 if (source.Requested.TryFind(result, out var requested) && IsCurrent(requested))
@@ -431,10 +455,10 @@ internal sealed class Fetcher
         }
 
         var error = call.Failure?.Error ?? call.Error;
-        var text = call.Failure?.Message ?? call.Error.ProtocolName();
+        var message = $"Fetch from {call.Connection.Broker} failed: {call.Failure?.Message ?? call.Error.ProtocolName()}";
         if (IsFinal(error))
         {
-            var failure = new CallFailure(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Failure?.Cause);
+            var failure = new CallFailure(error, message, call.Failure?.Cause);
             foreach (var requested in source.Requested.Partitions.Where(requested => IsCurrent(requested)).ToArray())
             {
                 _listener.OnFetchFailed(requested.Assigned, failure);
@@ -446,6 +470,8 @@ internal sealed class Fetcher
             source.ConsecutiveFailures++;
             return;
         }
+
+        source.Failure = FetchFailure.After(source.Failure, message, _core.Loop.NowUs);
 
         // The broker's partitions may have moved to other leaders.
         source.BackoffUntilUs = _core.Loop.DueIn(_core.GetRetryBackoffMs(++source.ConsecutiveFailures));
@@ -521,6 +547,8 @@ internal sealed class Fetcher
         }
         else
         {
+            var message = $"Fetch failed with {result.Error.ProtocolName()}";
+            assigned.RetriedFailure = FetchFailure.After(assigned.RetriedFailure, message, _core.Loop.NowUs);
             BackOff(assigned);
             WarnIfUnexplained(result.Error, assigned.ConsecutiveFailures, assigned.TopicPartition.ToString());
             RequestMetadata(assigned.TopicPartition.Topic);
@@ -545,7 +573,13 @@ internal sealed class Fetcher
 
         public RequestedPartitions Requested { get; } = new();
 
-        public bool IsInFlight { get; set; }
+        /// <summary>The connection of the request in flight, or null.</summary>
+        public Connection? Pending { get; set; }
+
+        /// <summary>The failure of the last request, or null.</summary>
+        public FetchFailure? Failure { get; set; }
+
+        public long LastSuccessUs { get; set; } = long.MinValue;
 
         public int ConsecutiveFailures { get; set; }
 

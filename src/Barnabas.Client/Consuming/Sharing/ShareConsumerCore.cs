@@ -19,6 +19,7 @@ internal sealed class ShareConsumerCore
     private readonly Queue<Acquisition> _buffered = new();
     private readonly ShareFetcher _fetcher;
     private readonly TopicWatch _topics;
+    private readonly FetchWatch _fetches;
     private readonly LoopTimer _lingerTimer,
         _releaseTimer,
         _pollTimer,
@@ -44,6 +45,8 @@ internal sealed class ShareConsumerCore
         _fetcher = new ShareFetcher(this);
         Membership = new ShareMembership(client, settings, _fetcher.SendRequests, Fail);
         _topics = new TopicWatch(client, [], Fail);
+        _fetches = new FetchWatch(client, settings.Consumer, _fetcher.FindObstacles);
+        client.FindFetchOutage = _fetches.FindOutage;
         _lingerTimer = new LoopTimer(client.Loop, () =>
         {
             Interlocked.Exchange(ref _isLingering, 0);
@@ -129,6 +132,7 @@ internal sealed class ShareConsumerCore
             _wantsRecords = true;
             _releaseTimer.Cancel();
             _topics.Request();
+            _fetches.Start();
         });
     }
 
@@ -238,6 +242,7 @@ internal sealed class ShareConsumerCore
             TryCompleteWaiter();
             ReleaseBuffered();
             _topics.Close();
+            _fetches.Close();
             Membership.Leave(left.SetResult);
 
             // The records in progress get half of the time, and the last acknowledgements get the rest.

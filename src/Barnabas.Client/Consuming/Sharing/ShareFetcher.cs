@@ -12,7 +12,7 @@ namespace Barnabas.Client.Consuming.Sharing;
 internal sealed class ShareFetcher
 {
     private readonly Dictionary<int, ShareSession> _sessions = [];
-    private readonly Dictionary<SharePartition, (int Failures, long UntilUs)> _backoffs = [];
+    private readonly Dictionary<SharePartition, (int Failures, long UntilUs, FetchFailure? Last)> _backoffs = [];
     private readonly ShareConsumerCore _core;
     private readonly ClientCore _client;
     private readonly LoopTimer _timer;
@@ -104,6 +104,23 @@ internal sealed class ShareFetcher
         }
     }
 
+    /// <summary>Returns the assigned partitions that cannot be fetched.</summary>
+    public IEnumerable<(TopicPartition, FetchObstacle)> FindObstacles(FetchWatch watch)
+    {
+        var view = _client.Metadata.View;
+        return from assigned in _core.Membership.Assignment
+            from topic in view.Topics.Values
+            where topic.Id == assigned.TopicId && _core.Membership.Topics.Contains(topic.Name)
+            from index in assigned.Partitions
+            let partition = new TopicPartition(topic.Name, index)
+            let obstacle = _client.Metadata.FindLeader(topic.Name, index) is null
+                ? watch.DescribeMissingLeader(partition)
+                : _sessions.GetValueOrDefault(topic.Partitions[index].Leader)?.FindObstacle(watch)
+                    ?? watch.FindRecent(_backoffs.GetValueOrDefault(new SharePartition(topic.Id, partition)).Last)
+            where obstacle is not null
+            select (partition, obstacle.Value);
+    }
+
     private void WakeAt(long dueUs) => _nextDueUs = Math.Min(_nextDueUs, dueUs);
 
     private bool IsBackingOff(long untilUs)
@@ -190,8 +207,13 @@ internal sealed class ShareFetcher
                 continue;
             }
 
-            var failures = _backoffs.GetValueOrDefault(partition).Failures + 1;
-            _backoffs[partition] = (failures, _client.Loop.DueIn(Math.Max(1, _client.GetRetryBackoffMs(failures))));
+            var before = _backoffs.GetValueOrDefault(partition);
+            var failures = before.Failures + 1;
+            _backoffs[partition] = (
+                failures,
+                _client.Loop.DueIn(Math.Max(1, _client.GetRetryBackoffMs(failures))),
+                FetchFailure.After(before.Last, $"ShareFetch failed with {result.FetchError.ProtocolName()}", _client.Loop.NowUs)
+            );
             HandleError(NonRetriableErrors.Create("ShareFetch", $"{partition.TopicPartition}", result.FetchError), failures);
         }
 

@@ -24,6 +24,8 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     private HashSet<SharePartition> _partitions = [];
     private Connection? _connection;
     private ShareCall? _call;
+    private FetchFailure? _failure;
+    private long _lastSuccessUs = long.MinValue;
     private int _epoch = OpenEpoch;
     private bool _isFlushDue,
         _isEnding;
@@ -63,6 +65,9 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
             : _held.Min(held => IsBusy || !core.MayRenew(held) ? held.ExpiresUs : Math.Min(held.ExpiresUs, held.RenewAtUs));
 
     private long NowUs => core.Client.Loop.NowUs;
+
+    /// <summary>Returns why the broker's partitions cannot be fetched, or null.</summary>
+    public FetchObstacle? FindObstacle(FetchWatch watch) => watch.FindInBroker(_call?.Connection, _failure, _lastSuccessUs);
 
     /// <summary>Makes the next request carry the pending acknowledgements, and calls back when the broker has responded to them.</summary>
     public void Flush(Action? done = null)
@@ -286,12 +291,13 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         {
             End(failure ?? new CallFailure(ErrorCode.ShareSessionNotFound, "the share session is closed"));
             _isAbandoned = failure is not null;
+            _failure = failure is null ? _failure : FetchFailure.After(_failure, failure.Message, NowUs);
             BackoffUntilUs = failure is null ? 0 : core.Client.Loop.DueIn(Math.Max(1, core.Client.GetRetryBackoffMs(++Failures)));
         }
         else
         {
             _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
-            Failures = 0;
+            (Failures, _failure, _lastSuccessUs) = (0, null, NowUs);
             if (call.Api == ApiKey.ShareFetch)
             {
                 ApplyFetch(call);
