@@ -114,6 +114,38 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>
+    /// Like <see cref="ReadAsync"/>, for a graceful shutdown: the token ends the loop normally, after the loop has finished its current
+    /// record. That record counts as processed, however long it takes, so the disposal commits it.
+    /// </summary>
+    /// <remarks>If the loop abandons a record, it must throw or <c>break</c>.</remarks>
+    /// <param name="stop">Ends the loop before its next record.</param>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
+    public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadUntilAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        var reader = CreateReader(stop);
+        await using var _ = reader.ConfigureAwait(false);
+        while (true)
+        {
+            try
+            {
+                if (!await reader.MoveNextAsync().ConfigureAwait(false))
+                {
+                    break;
+                }
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                break;
+            }
+
+            yield return reader.Current;
+
+            // A canceled move would leave the record unprocessed.
+            _core.FinishRecord();
+        }
+    }
+
+    /// <summary>
     /// Reads batches of up to <paramref name="countMax"/> already fetched records of one partition, without waiting for more. The list is
     /// reused for the next batch.
     /// </summary>
@@ -280,7 +312,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// Ends the read loop, waits for its current record, commits the processed records and leaves the group. It returns within
     /// <see cref="ConsumerOptions.DisposeTimeout"/>, even if no broker responds.
     /// </summary>
-    /// <remarks>Never throws. A final commit that fails is reported as a warning, and its records are delivered again.</remarks>
+    /// <remarks>Never throws. The current record gets half of the time; <see cref="ReadUntilAsync"/> has no such limit. A record that takes
+    /// longer, or a final commit that fails, is reported as a warning, and the records are delivered again.</remarks>
     public ValueTask DisposeAsync()
     {
         lock (_disposeLock)

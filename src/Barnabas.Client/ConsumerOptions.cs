@@ -294,7 +294,7 @@ public sealed class ConsumerOptions : ClientOptions
 
     /// <summary>
     /// The time limit of disposal, which finishes the current record, commits and leaves the group, in milliseconds. Must not be negative.
-    /// The default is 5,000.
+    /// The current record gets half of it. The default is 5,000.
     /// </summary>
     public int DisposeTimeoutMs { get; set; } = 5000;
 

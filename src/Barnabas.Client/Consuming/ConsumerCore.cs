@@ -380,8 +380,14 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
         // Give the application time to finish its current record.
         var revocation = new PendingRevocation(leaving, released);
-        revocation.TimeoutTimer = new LoopTimer(Loop, () => CompleteRevocation(revocation));
-        revocation.TimeoutTimer.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
+        var isDisposal = _isClosed;
+        var waitMs = (isDisposal ? Settings.CloseTimeoutMs : Settings.Member?.RebalanceTimeoutMs ?? 0) / 2;
+        revocation.TimeoutTimer = new LoopTimer(Loop, () =>
+        {
+            WarnOfRecordsInProgress(leaving, waitMs, isDisposal);
+            CompleteRevocation(revocation);
+        });
+        revocation.TimeoutTimer.Set(waitMs);
         _revocations.Add(revocation);
         CompleteIdleRevocations();
         if (_revocations.Count > 0)
@@ -755,15 +761,30 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         foreach (var revocation in _revocations.ToArray())
         {
-            if (
-                !revocation.Partitions.Any(each =>
-                    Buffer.Current?.Run.TopicPartition == each.TopicPartition
-                    || each.Run is { HasActiveWork: true }
-                    || Handlers?.IsBusy(each.TopicPartition) == true
-                )
-            )
+            if (!revocation.Partitions.Any(IsInProgress))
             {
                 CompleteRevocation(revocation);
+            }
+        }
+    }
+
+    private bool IsInProgress(AssignedPartition assigned) =>
+        Buffer.Current?.Run.TopicPartition == assigned.TopicPartition
+        || assigned.Run is { HasActiveWork: true }
+        || Handlers?.IsBusy(assigned.TopicPartition) == true;
+
+    /// <summary>Reports the records for which a revocation has waited in vain. Without a group, no commit depends on them.</summary>
+    private void WarnOfRecordsInProgress(AssignedPartition[] partitions, long waitedMs, bool isDisposal)
+    {
+        foreach (var assigned in partitions.Where(each => Settings.Member is not null && IsAssigned(each) && IsInProgress(each)))
+        {
+            if (assigned.Run is { } run && run.DeliveredTo > run.ProcessedTo)
+            {
+                OnWarning(
+                    $"{run.TopicPartition}: the record at offset {run.ProcessedTo} will be delivered again, because it was still in "
+                        + $"progress after the {(isDisposal ? "disposal" : "rebalance")} had waited {waitedMs} ms. "
+                        + (isDisposal ? "End the read loop before the disposal, or raise DisposeTimeout" : "Raise max.poll.interval.ms")
+                );
             }
         }
     }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Consuming;
+using Barnabas.Client.Tests.Hosting;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
 
@@ -13,6 +14,7 @@ namespace Barnabas.Client.Tests.Page;
 public sealed class MigrationPageTests : IDisposable
 {
     private const int Customers = 100;
+    private const string PlainLoop = "await foreach";
 
     private const string Readers = """
         using System.Diagnostics;
@@ -28,6 +30,15 @@ public sealed class MigrationPageTests : IDisposable
             protected static async Task BillAsync(string customer, string order)
             {
                 await Task.Delay(1);
+                if (order == "slow")
+                {
+                    // Longer than the disposal of a consumer waits by default.
+                    Console.WriteLine($"billed {customer} -1 0");
+                    await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await Task.Delay(3000);
+                    return;
+                }
+
                 Console.WriteLine($"billed {customer} {order} {Stopwatch.GetTimestamp()}");
             }
 
@@ -56,7 +67,7 @@ public sealed class MigrationPageTests : IDisposable
         var confluent = Start("ConsumerBuilder");
         Produce("ProducerBuilder");
 
-        var loop = Start("consumer.ReadAsync");
+        var loop = Start(PlainLoop);
         await WaitForMembersAsync(admin, 2);
         Produce("SendAsync");
         Produce("ProducerBuilder");
@@ -78,6 +89,22 @@ public sealed class MigrationPageTests : IDisposable
         reader.Assign([.. Enumerable.Range(0, 12).Select(partition => new TopicPartition("orders", partition))]);
         var placements = await reader.ReadAsync().Take(_rounds * Customers).Select(record => (record.Key, record.Partition)).ToListAsync();
         Assert.Equal(Customers, placements.Distinct().Count());
+    }
+
+    [Fact]
+    public async Task Both_loops_commit_a_slow_record_at_shutdown_and_start_no_other()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        _port = broker.Port;
+        BrokersFixture.CreateTopic(_port, "orders");
+        WrittenRecords.Write(_port, "orders", 0, "slow", "slow", "slow");
+        foreach (var (index, program) in new[] { "ConsumerBuilder", PlainLoop }.Index())
+        {
+            var member = Start(program);
+            Polling.Until(() => _billed.Any(each => each.Member == member));
+            Stop(member);
+            Assert.Equal(index + 1, await Hosts.GetCommittedOffsetAsync(_port, "billing", "orders"));
+        }
     }
 
     public void Dispose()

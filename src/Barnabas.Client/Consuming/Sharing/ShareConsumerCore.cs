@@ -53,7 +53,11 @@ internal sealed class ShareConsumerCore
             _fetcher.Flush();
         });
         _releaseTimer = new LoopTimer(client.Loop, ReleaseBuffered);
-        _closeTimer = new LoopTimer(client.Loop, CloseSessions);
+        _closeTimer = new LoopTimer(client.Loop, () =>
+        {
+            WarnOfRecordsInProgress();
+            CloseSessions();
+        });
 
         // A partition is assigned to only some of the members, so a member that has stopped reading must not keep it.
         _pollTimer = new LoopTimer(client.Loop, () => Membership.Leave(() => { }));
@@ -329,6 +333,17 @@ internal sealed class ShareConsumerCore
         }
 
         _fetcher.Flush();
+    }
+
+    private void WarnOfRecordsInProgress()
+    {
+        foreach (var (partition, offset) in IsReading ? _fetcher.Unacknowledged.DistinctBy(each => each.Partition) : [])
+        {
+            Client.Settings.OnWarning(
+                $"{partition}: the record at offset {offset} is released, because it was still in progress after the disposal had waited "
+                    + $"{Settings.Consumer.CloseTimeoutMs / 2} ms. End the read loop before the disposal, or raise DisposeTimeout"
+            );
+        }
     }
 
     private void CloseSessions()

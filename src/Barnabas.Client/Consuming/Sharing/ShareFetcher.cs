@@ -26,6 +26,10 @@ internal sealed class ShareFetcher
         _timer = new LoopTimer(_client.Loop, SendRequests);
     }
 
+    /// <inheritdoc cref="ShareSession.Unacknowledged"/>
+    public IEnumerable<(TopicPartition Partition, long Offset)> Unacknowledged =>
+        _sessions.Values.SelectMany(session => session.Unacknowledged);
+
     /// <summary>Sends the pending acknowledgements without waiting for a fetch, and calls back when all have a result.</summary>
     public void Flush(Action? done = null)
     {

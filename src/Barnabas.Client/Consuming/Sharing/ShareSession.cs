@@ -64,6 +64,14 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
             ? long.MaxValue
             : _held.Min(held => IsBusy || !core.MayRenew(held) ? held.ExpiresUs : Math.Min(held.ExpiresUs, held.RenewAtUs));
 
+    /// <summary>The first record of each acquisition that the application has received but not acknowledged.</summary>
+    public IEnumerable<(TopicPartition Partition, long Offset)> Unacknowledged =>
+        _held.SelectMany(held =>
+            held.Records.Records.Where((_, index) => held.IsUnacknowledged(index))
+                .Take(1)
+                .Select(record => (held.Run.TopicPartition, record.Offset))
+        );
+
     private long NowUs => core.Client.Loop.NowUs;
 
     /// <summary>Returns why the broker's partitions cannot be fetched, or null.</summary>
