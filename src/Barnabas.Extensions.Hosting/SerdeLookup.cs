@@ -27,7 +27,7 @@ internal sealed class SerdeLookup<T>
     }
 
     /// <summary>Returns the serializer, or null for the built-in one.</summary>
-    /// <exception cref="InvalidOperationException">The client's serde has another type.</exception>
+    /// <exception cref="InvalidOperationException">The client's serde has another type, or belongs to another registry.</exception>
     public ISerializer<T>? FindSerializer(IServiceProvider services, ILogger logger) =>
         Cast<ISerializer<T>>(_own?.Invoke(services) ?? Find(services, logger, isWritten: true), "write");
 
@@ -44,10 +44,6 @@ internal sealed class SerdeLookup<T>
                 $"A client must {verb} {typeof(T)}, but was given {serde.GetType()}, which cannot. Pass a serde for the client's type."
             );
 
-    /// <summary>Returns the registrations that satisfy a condition, or all of them if none does.</summary>
-    private static List<SerdeRegistration> Prefer(List<SerdeRegistration> all, Predicate<SerdeRegistration> condition) =>
-        all.Exists(condition) ? all.FindAll(condition) : all;
-
     private object? Find(IServiceProvider services, ILogger logger, bool isWritten)
     {
         var all = _cluster.Catalog.Serdes.FindAll(each =>
@@ -55,14 +51,13 @@ internal sealed class SerdeLookup<T>
         );
 
         // A builder without a serde for a built-in type expects the plain encoding, not the schema of another cluster.
-        var candidates = all.FindAll(each => IsSameCluster(each) || each.Kind == SerdeKind.Plain || Serdes.Find(typeof(T)) is null);
-        candidates = Prefer(candidates, each => !HasOtherRegistry(each, services));
-        candidates = Prefer(candidates, IsSameCluster);
-
-        // A deserializer follows each record's schema, so it serves all builders of its cluster and registry.
-        candidates = Prefer(candidates, each => each.Kind == SerdeKind.SchemaDeserializer);
-        candidates = Prefer(candidates, each => each.Owner == _cluster);
-
+        SerdeRegistration[] candidates =
+        [
+            .. all.Where(each => IsSameCluster(each) || each.Kind == SerdeKind.Plain || Serdes.Find(typeof(T)) is null)
+                .GroupBy(each => Rank(each, services))
+                .MaxBy(rank => rank.Key)
+                ?? Enumerable.Empty<SerdeRegistration>(),
+        ];
         if (candidates is not [{ Kind: SerdeKind.SchemaDeserializer }, ..])
         {
             // The application or its test may have replaced or removed the builders' serdes in the container.
@@ -83,12 +78,9 @@ internal sealed class SerdeLookup<T>
             Log.Ambiguous(logger, $"{count} serdes or deserializers for {typeof(T)} apply to a client, which uses the last one. {Advice}");
         }
 
-        if (selected.Kind != SerdeKind.Plain && (!IsSameCluster(selected) || HasOtherRegistry(selected, services)))
+        if (selected.Kind != SerdeKind.Plain && selected.Owner != _cluster)
         {
-            Log.Ambiguous(
-                logger,
-                $"A client uses the serde for {typeof(T)} of another cluster or schema registry, whose schema IDs may differ. {Advice}"
-            );
+            ValidateRegistry(selected, services, logger);
         }
 
         // A test may add a builder only to replace the application's serde, and must learn that this has no effect.
@@ -102,6 +94,35 @@ internal sealed class SerdeLookup<T>
         }
 
         return selected.Resolve(services);
+    }
+
+    /// <summary>
+    /// Orders the registrations by how well they fit, with the most important criterion first. A deserializer follows each record's schema,
+    /// so it serves all builders of its cluster and registry.
+    /// </summary>
+    private (bool, bool, bool, bool) Rank(SerdeRegistration each, IServiceProvider services) =>
+        (!HasOtherRegistry(each, services), IsSameCluster(each), each.Kind == SerdeKind.SchemaDeserializer, each.Owner == _cluster);
+
+    /// <summary>Checks another builder's schema serde, whose schema IDs have a meaning only in its own registry.</summary>
+    private void ValidateRegistry(SerdeRegistration borrowed, IServiceProvider services, ILogger logger)
+    {
+        var (own, other) = (_cluster.Registry.FindUrl(services), borrowed.Owner.Registry.FindUrl(services));
+        if (own is not null && other is not null && own != other && !IsSameCluster(borrowed))
+        {
+            throw new InvalidOperationException(
+                $"The serde for {typeof(T)} belongs to another cluster, with another schema registry, so a client would read or write "
+                    + $"wrong schema IDs. {Advice}."
+            );
+        }
+
+        // Several clusters can share one registry, and the registry of one cluster can have several URLs.
+        if (own is null ? !IsSameCluster(borrowed) : own != other)
+        {
+            Log.Ambiguous(
+                logger,
+                $"A client uses the serde for {typeof(T)} of another cluster or schema registry, whose schema IDs may differ. {Advice}"
+            );
+        }
     }
 
     private bool IsSameCluster(SerdeRegistration other) =>

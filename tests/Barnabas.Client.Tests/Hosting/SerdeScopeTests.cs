@@ -194,6 +194,60 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
         Assert.Equal(warns, _log.Any(line => line.Contains("of another cluster or schema registry")));
     }
 
+    [Fact]
+    public async Task Schema_deserializer_of_another_cluster_is_rejected_by_a_builder_with_another_registry()
+    {
+        // Each new registry gives its first schema the same ID, so the other deserializer would read a stock as a payment.
+        await using var first = await Consumers.StartBrokerAsync();
+        await using var second = await Consumers.StartBrokerAsync();
+        var (firstUrl, secondUrl) = (first.StartSchemaRegistry(), second.StartSchemaRegistry());
+        foreach (
+            var (servers, url, schema) in new[] { (first.BootstrapServers, firstUrl, Payment), (second.BootstrapServers, secondUrl, Stock) }
+        )
+        {
+            using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = url, Timeout = Polling.Limit });
+            await WriteAsync(servers, registry, schema);
+        }
+
+        var services = CreateServices();
+        services
+            .AddBarnabas(first.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = firstUrl)
+            .AddSchemaDeserializer(registry => registry.CreateAvroDeserializer());
+        services
+            .AddBarnabas(second.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = secondUrl)
+            .AddConsumer<string, GenericRecord>(options => options.OffsetReset = OffsetReset.Earliest);
+        await using var provider = services.BuildServiceProvider();
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
+        {
+            var consumer = provider.GetRequiredService<Consumer<string, GenericRecord>>();
+            consumer.Assign(new TopicPartition(_topic, 0));
+            Assert.Equal("Stock", (await consumer.ReadAsync().FirstAsync()).Value.Schema.Name);
+        });
+        Assert.Contains("another cluster, with another schema registry", error.Message);
+    }
+
+    [Fact]
+    public async Task Clusters_with_one_registry_share_a_schema_deserializer_without_a_warning()
+    {
+        var services = CreateServices();
+        services
+            .AddBarnabas($"localhost:{broker.Port}")
+            .AddSchemaRegistry(options => options.Url = broker.Url)
+            .AddSchemaDeserializer(registry => registry.CreateAvroDeserializer());
+        services
+            .AddBarnabas(broker.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = broker.Url)
+            .AddConsumer<string, GenericRecord>();
+        await using var provider = services.BuildServiceProvider();
+
+        provider.GetRequiredService<Consumer<string, GenericRecord>>();
+
+        Assert.Empty(_log);
+    }
+
     [Theory, InlineData(false, false), InlineData(false, true), InlineData(true, false)]
     public async Task Schema_serde_for_a_built_in_type_is_borrowed_only_within_its_cluster(bool isSameCluster, bool isInstance)
     {
