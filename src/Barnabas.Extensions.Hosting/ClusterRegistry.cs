@@ -38,10 +38,12 @@ internal sealed class ClusterRegistry(IServiceCollection collection, HostedClien
 
     private SchemaRegistryOptions CreateOptions(IServiceProvider services, Action<SchemaRegistryOptions>? configure)
     {
-        var options = settings.CreateSchemaRegistryOptions();
-        if (services.GetService<ILogger<SchemaRegistryClient>>() is { } logger)
+        var logger = services.GetService<ILogger<SchemaRegistryClient>>();
+        Action<string>? warn = logger is null ? null : warning => Log.Notice(logger, warning);
+        var options = settings.CreateSchemaRegistryOptions(warn);
+        if (logger is not null)
         {
-            options.OnWarning = warning => Log.Notice(logger, warning);
+            options.OnWarning = warn;
             if (_count > 1)
             {
                 Log.Ambiguous(

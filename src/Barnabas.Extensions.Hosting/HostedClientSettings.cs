@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Barnabas.Client;
+using Barnabas.Client.Options;
 using Barnabas.Client.SchemaRegistry;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -25,19 +26,46 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
     public ShareConsumerOptions CreateShareConsumerOptions(ILogger logger) => Set(new ShareConsumerOptions(), ShareConsumerPrefix, logger);
 
     /// <summary>Reads only the registry's section, so that the brokers' credentials never reach another server.</summary>
-    public SchemaRegistryOptions CreateSchemaRegistryOptions()
+    /// <param name="warn">Receives the warnings about settings that have no effect.</param>
+    public SchemaRegistryOptions CreateSchemaRegistryOptions(Action<string>? warn = null)
     {
+        static void Apply(SchemaRegistryOptions options, NamedSetting setting) => OptionsBinder.Set(options, setting.Name, setting.Value);
+
+        List<NamedSetting> found =
+        [
+            .. from setting in settings
+            let path = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal)
+            where setting.Value is not null && path.StartsWith(SchemaRegistryPrefix, StringComparison.OrdinalIgnoreCase)
+            let name = path[SchemaRegistryPrefix.Length..]
+
+            // As in the other sections, a dotted key comes first, and so loses to another form.
+            orderby name.Contains('.', StringComparison.Ordinal) && SchemaRegistryKeys.FindKey(name) is not null descending
+            select new NamedSetting(setting.Key, name, setting.Value!),
+        ];
         var options = new SchemaRegistryOptions();
-        foreach (var (key, value) in settings)
+        found.ForEach(setting => Apply(options, setting));
+        foreach (var warning in warn is null ? [] : OverriddenSettings.Find(found, new SchemaRegistryOptions(), Apply))
         {
-            var path = key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal);
-            if (value is not null && path.StartsWith(SchemaRegistryPrefix, StringComparison.OrdinalIgnoreCase))
-            {
-                OptionsBinder.Set(options, path[SchemaRegistryPrefix.Length..], value);
-            }
+            warn!(warning);
         }
 
         return options;
+    }
+
+    private static void Apply<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
+        TOptions options,
+        NamedSetting setting
+    )
+        where TOptions : ClientOptions
+    {
+        if (setting.IsOwn)
+        {
+            OptionsBinder.Set(options, setting.Name, setting.Value);
+        }
+        else
+        {
+            OptionsBinder.SetCommon(options, setting.Name, setting.Value);
+        }
     }
 
     /// <summary>Splits the index from the path of an array element.</summary>
@@ -49,7 +77,7 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
         string ownPrefix,
         ILogger logger
     )
-        where TOptions : ClientOptions
+        where TOptions : ClientOptions, new()
     {
         options.OnWarning = warning => Log.Notice(logger, warning);
         options.OnInformation = text => Log.ClientEvent(logger, text);
@@ -61,28 +89,33 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
             where isOwn || !Array.Exists(Prefixes, prefix => path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
             let element = SplitIndex(isOwn ? path[ownPrefix.Length..] : path)
             orderby element.Index
-            group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
+            group (element.Index, setting.Key, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
 
             // Later settings override earlier ones. The client type's section overrides the common section. Within a
             // section, the order is: Kafka key, former property name, current property name.
             orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()), !OptionsBinder.IsAlias<TOptions>(
                 values.Key.Name
             )
-            select (
-                values.Key.IsOwn,
-                values.Key.Name,
-                Value: values.First().Index < 0 ? values.First().Text : string.Join(',', values.Select(value => value.Text))
-            );
-        foreach (var (isOwn, name, value) in found)
+            select values;
+        List<NamedSetting> applied = [];
+        List<string> warnings = [];
+        foreach (var values in found)
         {
-            if (isOwn)
-            {
-                OptionsBinder.Set(options, name, value);
-            }
-            else
-            {
-                OptionsBinder.SetCommon(options, name, value);
-            }
+            var first = values.First();
+            var value = first.Index < 0 ? first.Text : string.Join(',', values.Select(each => each.Text));
+            applied.Add(new NamedSetting(first.Key, values.Key.Name, value, values.Key.IsOwn));
+
+            // The configuration treats bootstrap.servers and bootstrap:servers as two keys.
+            warnings.AddRange(
+                values.Where(each => each.Index < 0 && each.Text != value).Select(each => OverriddenSettings.Describe(each.Key, first.Key))
+            );
+        }
+
+        applied.ForEach(setting => Apply(options, setting));
+        if (logger.IsEnabled(LogLevel.Warning))
+        {
+            warnings.AddRange(OverriddenSettings.Find(applied, new TOptions(), Apply));
+            warnings.ForEach(warning => options.SetWarning(warning, warning));
         }
 
         return options;

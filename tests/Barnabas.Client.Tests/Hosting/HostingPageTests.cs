@@ -62,7 +62,7 @@ public sealed class HostingPageTests
                 "ledger",
                 "orders",
                 (_, _) => default,
-                options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options)
+                options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options, RejectUnknown)
             );
         var host = builder.Build();
         await host.StartAsync();
@@ -73,7 +73,20 @@ public sealed class HostingPageTests
         Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], bound.Handling.RetryTopics);
         Assert.Null(bound.Handling.Backoff);
 
-        builder.Configuration.GetSection("Sms").Bind(bound.Handling);
+        builder.Configuration.GetSection("Sms").Bind(bound.Handling, RejectUnknown);
         Assert.Equal(("orders.sms.later", 30), (bound.Handling.Backoff!.ScheduleTopic, bound.Handling.Backoff.InitialDelay.TotalSeconds));
     }
+
+    [Theory, InlineData("DeadLeterTopic"), InlineData("Backoff:SheduleTopic"), InlineData("Consumer:SesionTimeout")]
+    public void Binding_on_the_page_rejects_a_misspelled_name(string name)
+    {
+        Assert.Contains("ErrorOnUnknownConfiguration = true", Snippets.With("docs/develop/hosted-consumers.md", ".Bind(options"));
+        var configuration = new ConfigurationBuilder().AddInMemoryCollection([new(name, "x")]).Build();
+
+        var error = Assert.Throws<InvalidOperationException>(() => configuration.Bind(new HandlingOptions(new()), RejectUnknown));
+
+        Assert.Contains(name.Split(':')[^1], error.ToString());
+    }
+
+    private static void RejectUnknown(BinderOptions binder) => binder.ErrorOnUnknownConfiguration = true;
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Tests.Consuming;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Extensions.Hosting;
@@ -82,6 +83,34 @@ public sealed class ServicesTests(BrokersFixture brokers)
     public void Invalid_setting_is_rejected(string setting, string hint) =>
         Assert.Contains(hint, Assert.ThrowsAny<ArgumentException>(() => Bind("BootstrapServers=127.0.0.1:1", setting)).Message);
 
+    [Theory]
+    [InlineData("bootstrap:servers", "BootstrapServers", "SERVER")]
+    [InlineData("bootstrap:servers", "bootstrap.servers", "SERVER")]
+    [InlineData("Consumer:session:timeout:ms", "Consumer:SessionTimeout", "00:00:20", "30000")]
+    [InlineData("sasl:password", "Security:Password", "first-secret", "second-secret")]
+    [InlineData("SchemaRegistry:schema:registry:url", "SchemaRegistry:Url", "http://127.0.0.1:1", "http://127.0.0.1:2")]
+    public async Task Setting_that_loses_to_another_form_is_reported(
+        string loser,
+        string winner,
+        string winning,
+        string losing = "127.0.0.1:1"
+    )
+    {
+        var log = await ConnectAsync($"{loser}={losing}", $"{winner}={winning}");
+
+        Assert.Contains(log, line => line.Contains($"the setting {loser} has no effect, because {winner} "));
+        Assert.DoesNotContain(log, line => line.Contains("secret"));
+    }
+
+    [Theory]
+    [InlineData("ClientId=a", "client.id=a", "client:id=a")]
+    [InlineData("ClientId=a", "Consumer:client.id=b", "Producer:ClientId=c")]
+    [InlineData("SecurityProtocol=SaslSsl", "SaslMechanism=ScramSha512", "SaslUsername=u", "SaslPassword=p")]
+    [InlineData("security.protocol=SASL_SSL", "Security:Sasl=ScramSha512", "Security:Username=u", "sasl.password=p")]
+    [InlineData("EnableAutoCommit=false", "AutoCommitIntervalMs=100", "Acks=All", "EnableIdempotence=true", "AutoOffsetReset=Earliest")]
+    public async Task Settings_that_agree_or_belong_to_different_sections_are_not_reported(params string[] settings) =>
+        Assert.DoesNotContain(await ConnectAsync(settings), line => line.Contains("has no effect, because"));
+
     [Fact]
     public async Task Interfaces_resolve_to_the_clients_and_a_synchronous_disposal_commits()
     {
@@ -126,6 +155,31 @@ public sealed class ServicesTests(BrokersFixture brokers)
         Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, topic, topic));
         await using var admin = Admins.To(port);
         Assert.Empty((await admin.Groups.DescribeAsync(topic)).Members);
+    }
+
+    /// <summary>Creates clients of the test's broker with these settings, and returns their warnings.</summary>
+    private async Task<string[]> ConnectAsync(params string[] settings)
+    {
+        var server = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}";
+        var configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                settings
+                    .Select(line => line.Replace("SERVER", server).Split('='))
+                    .Select(pair => KeyValuePair.Create(pair[0], (string?)pair[1]))
+            )
+            .Build();
+        var log = new HostLog();
+        var services = log.AddTo(new ServiceCollection());
+        services
+            .AddBarnabas(configuration)
+            .AddSchemaRegistry(options => options.Url = $"http://{server}")
+            .AddProducer<string, string>(options => options.BootstrapServers = server)
+            .AddConsumer<string, string>(options => options.BootstrapServers = server);
+        await using var provider = services.BuildServiceProvider();
+        provider.GetRequiredService<IProducer<string, string>>();
+        provider.GetRequiredService<IConsumer<string, string>>();
+        provider.GetRequiredService<SchemaRegistryClient>();
+        return [.. log.Lines];
     }
 
     /// <summary>Returns the options that the callbacks receive. The callbacks throw, so no client is created.</summary>
