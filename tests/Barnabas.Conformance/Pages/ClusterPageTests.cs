@@ -102,6 +102,7 @@ public sealed partial class ClusterPageTests : IDisposable
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         StartCluster(isStatic: true, ports);
         _runner.Run($"echo {PageRunner.Password} | {Snippets.With("docs/deploy/cluster.md", "user add viewer")}");
+        _runner.Run($"echo {PageRunner.Password} | {Snippets.With("docs/deploy/cluster.md", "user add billing")}");
         CreateTopic("orders", "1,2,3");
         using var authority = X509CertificateLoader.LoadCertificateFromFile(_runner.At("/etc/barnabas/authority.pem"));
         var trust = new X509ChainPolicy
@@ -164,7 +165,8 @@ public sealed partial class ClusterPageTests : IDisposable
             var path = node == 1 ? "/etc/barnabas/server.properties" : $"server-{node}.properties";
             var console = consolePorts is null
                 ? ""
-                : Snippets.With("docs/deploy/cluster.md", "barnabas.console.listen=").Replace("9070", $"{consolePorts[node - 1]}");
+                : Snippets.With("docs/deploy/cluster.md", "sasl.enabled.mechanisms=")
+                    + Snippets.With("docs/deploy/cluster.md", "barnabas.console.listen=").Replace("9070", $"{consolePorts[node - 1]}");
             var own = (console + sections[0]).Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}");
             var settings = string.Join('\n', (own + sections[1]).Split('\n').DistinctBy(line => line.Split('=')[0]));
             _runner.Write(
