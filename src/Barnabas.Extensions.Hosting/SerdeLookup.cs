@@ -27,7 +27,7 @@ internal sealed class SerdeLookup<T>
     }
 
     /// <summary>Returns the serializer, or null for the built-in one.</summary>
-    /// <exception cref="InvalidOperationException">The client's serde has another type, or belongs to another registry.</exception>
+    /// <exception cref="InvalidOperationException">The client's serde has another type.</exception>
     public ISerializer<T>? FindSerializer(IServiceProvider services, ILogger logger) =>
         Cast<ISerializer<T>>(_own?.Invoke(services) ?? Find(services, logger, isWritten: true), "write");
 
@@ -80,7 +80,7 @@ internal sealed class SerdeLookup<T>
 
         if (selected.Kind != SerdeKind.Plain && selected.Owner != _cluster)
         {
-            ValidateRegistry(selected, services, logger);
+            WarnOfOtherRegistry(selected, services, logger);
         }
 
         // A test may add a builder only to replace the application's serde, and must learn that this has no effect.
@@ -104,18 +104,11 @@ internal sealed class SerdeLookup<T>
         (!HasOtherRegistry(each, services), IsSameCluster(each), each.Kind == SerdeKind.SchemaDeserializer, each.Owner == _cluster);
 
     /// <summary>Checks another builder's schema serde, whose schema IDs have a meaning only in its own registry.</summary>
-    private void ValidateRegistry(SerdeRegistration borrowed, IServiceProvider services, ILogger logger)
+    private void WarnOfOtherRegistry(SerdeRegistration borrowed, IServiceProvider services, ILogger logger)
     {
         var (own, other) = (_cluster.Registry.FindUrl(services), borrowed.Owner.Registry.FindUrl(services));
-        if (own is not null && other is not null && own != other && !IsSameCluster(borrowed))
-        {
-            throw new InvalidOperationException(
-                $"The serde for {typeof(T)} belongs to another cluster, with another schema registry, so a client would read or write "
-                    + $"wrong schema IDs. {Advice}."
-            );
-        }
 
-        // Several clusters can share one registry, and the registry of one cluster can have several URLs.
+        // Mirrored records have the IDs of their source, and one registry can have several URLs, so this is not always wrong.
         if (own is null ? !IsSameCluster(borrowed) : own != other)
         {
             Log.Ambiguous(

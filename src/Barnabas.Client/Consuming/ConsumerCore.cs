@@ -698,7 +698,11 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         foreach (var assigned in _assigned.Values)
         {
-            if (_fetcher.FindObstacle(assigned, watch) is { } obstacle)
+            if (_listenerCalls.IsBusy && (assigned.AwaitsListener || assigned.IsRevoking))
+            {
+                yield return (assigned.TopicPartition, new FetchObstacle("a call of the rebalance listener has not returned"));
+            }
+            else if (_fetcher.FindObstacle(assigned, watch) is { } obstacle)
             {
                 yield return (assigned.TopicPartition, obstacle);
             }

@@ -8,6 +8,9 @@ internal sealed class ListenerCalls(ClientCore core, IRebalanceListener? listene
 {
     private Task _last = Task.CompletedTask;
 
+    /// <summary>Whether a call is running or queued.</summary>
+    public bool IsBusy => !_last.IsCompleted;
+
     /// <summary>Queues a call. Afterwards, <paramref name="next"/> runs on the loop with the listener's exception, or with null.</summary>
     public void Add(Func<IRebalanceListener, ValueTask> call, Action<Exception?> next)
     {

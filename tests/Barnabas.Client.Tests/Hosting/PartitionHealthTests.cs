@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Consuming;
 using Barnabas.Client.Tests.Sharing;
 using Barnabas.Client.Tests.Support;
@@ -93,6 +94,26 @@ public sealed class PartitionHealthTests(BrokersFixture brokers)
         consumer.Pause(new(topic, 2));
         Assert.DoesNotContain($"{topic}-2", await WaitForAsync(host, $"{topic}-1 cannot be fetched"));
         consumer.Pause(new(topic, 1));
+        await HostLog.WaitForHealthAsync(host, HealthStatus.Healthy);
+    }
+
+    [Fact]
+    public async Task Degraded_while_the_rebalance_listener_blocks()
+    {
+        var topic = brokers.NewTopic(BrokerKind.Barnabas);
+        var listener = new BlockingListener();
+        using var host = await StartAsync(_port, barnabas => barnabas.AddConsumer<string, string>(
+                topic,
+                topic,
+                (_, _) => default,
+                options =>
+                {
+                    Quicken(options.Consumer);
+                    options.Consumer.RebalanceListener = listener;
+                }
+            ));
+        await WaitForAsync(host, $"{topic}-0 cannot be fetched: a call of the rebalance listener");
+        listener.Released.SetResult();
         await HostLog.WaitForHealthAsync(host, HealthStatus.Healthy);
     }
 
@@ -203,4 +224,11 @@ public sealed class PartitionHealthTests(BrokersFixture brokers)
             ("MaxBackoff", "00:00:00.1"),
             ("fetch.max.wait.ms", "50")
         );
+
+    private sealed class BlockingListener : IRebalanceListener
+    {
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) => new(Released.Task);
+    }
 }

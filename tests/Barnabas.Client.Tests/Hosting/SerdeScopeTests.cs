@@ -195,38 +195,31 @@ public sealed class SerdeScopeTests(RegistryBroker broker)
     }
 
     [Fact]
-    public async Task Schema_deserializer_of_another_cluster_is_rejected_by_a_builder_with_another_registry()
+    public async Task Mirrored_records_are_read_with_the_deserializer_of_their_source_and_a_warning()
     {
-        // Each new registry gives its first schema the same ID, so the other deserializer would read a stock as a payment.
-        await using var first = await Consumers.StartBrokerAsync();
-        await using var second = await Consumers.StartBrokerAsync();
-        var (firstUrl, secondUrl) = (first.StartSchemaRegistry(), second.StartSchemaRegistry());
-        foreach (
-            var (servers, url, schema) in new[] { (first.BootstrapServers, firstUrl, Payment), (second.BootstrapServers, secondUrl, Stock) }
-        )
+        await using var source = await Consumers.StartBrokerAsync();
+        await using var target = await Consumers.StartBrokerAsync();
+        var (sourceUrl, targetUrl) = (source.StartSchemaRegistry(), target.StartSchemaRegistry());
+        using (var sourceRegistry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = sourceUrl, Timeout = Polling.Limit }))
         {
-            using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = url, Timeout = Polling.Limit });
-            await WriteAsync(servers, registry, schema);
+            await WriteAsync(target.BootstrapServers, sourceRegistry, Payment);
         }
 
         var services = CreateServices();
         services
-            .AddBarnabas(first.BootstrapServers)
-            .AddSchemaRegistry(options => options.Url = firstUrl)
+            .AddBarnabas(source.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = sourceUrl)
             .AddSchemaDeserializer(registry => registry.CreateAvroDeserializer());
         services
-            .AddBarnabas(second.BootstrapServers)
-            .AddSchemaRegistry(options => options.Url = secondUrl)
+            .AddBarnabas(target.BootstrapServers)
+            .AddSchemaRegistry(options => options.Url = targetUrl)
             .AddConsumer<string, GenericRecord>(options => options.OffsetReset = OffsetReset.Earliest);
         await using var provider = services.BuildServiceProvider();
 
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
-        {
-            var consumer = provider.GetRequiredService<Consumer<string, GenericRecord>>();
-            consumer.Assign(new TopicPartition(_topic, 0));
-            Assert.Equal("Stock", (await consumer.ReadAsync().FirstAsync()).Value.Schema.Name);
-        });
-        Assert.Contains("another cluster, with another schema registry", error.Message);
+        var consumer = provider.GetRequiredService<Consumer<string, GenericRecord>>();
+        consumer.Assign(new TopicPartition(_topic, 0));
+        Assert.Equal("Payment", (await consumer.ReadAsync().FirstAsync()).Value.Schema.Name);
+        Assert.Contains(_log, line => line.Contains("of another cluster or schema registry"));
     }
 
     [Fact]
