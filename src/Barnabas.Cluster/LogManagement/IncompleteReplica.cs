@@ -191,19 +191,26 @@ internal sealed class IncompleteReplica(
     // Runs on the shard. A coordinator whose load has failed at the gap loads again after any suspension.
     private void Reopen()
     {
-        replica.Shard.EndTurn();
-        if (replica.TrySuspend(Reopening))
+        var isReopened = replica.TrySuspendAfterTurn(Reopening);
+        if (isReopened)
         {
             replica.TryRun(replica.Resume);
         }
 
         replicas.Post(() =>
         {
-            if (replicas.IsCurrent(replica))
+            if (!replicas.IsCurrent(replica))
+            {
+                return;
+            }
+
+            // Otherwise, the rewind or the move that has suspended the replica reports its directory.
+            if (isReopened)
             {
                 replicas.OnResumed(replica);
-                Watch(replica, replicas, dependencies);
             }
+
+            Watch(replica, replicas, dependencies);
         });
     }
 }

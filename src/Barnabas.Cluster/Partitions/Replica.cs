@@ -47,6 +47,7 @@ public sealed class Replica
     private long _writtenEnd;
     private bool _touched;
     private bool _hasEnded;
+    private volatile int _suspensions;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
@@ -116,6 +117,9 @@ public sealed class Replica
 
     /// <summary>Whether the replica is offline for good, as opposed to online or suspended. Thread-safe.</summary>
     public bool HasEnded => Volatile.Read(ref _hasEnded);
+
+    /// <summary>How often the replica has been suspended. It increases after <see cref="Failure"/> is set. Thread-safe.</summary>
+    internal int Suspensions => _suspensions;
 
     /// <summary>The latest switch of a move, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
     public ReplicaSwitch? Switch => Volatile.Read(ref _switch);
@@ -650,9 +654,18 @@ public sealed class Replica
         }
 
         Volatile.Write(ref _failure, reason);
+        _suspensions++;
         Shard.FailAppends(this, reason.Error);
         StopServing(reason.Error);
         return true;
+    }
+
+    /// <summary>Like <see cref="TrySuspend"/>, but first writes and parks the appends of this turn.</summary>
+    internal bool TrySuspendAfterTurn(ReplicaFailure reason)
+    {
+        Shard.EndTurn();
+        PublishStaged();
+        return TrySuspend(reason);
     }
 
     /// <summary>Brings a suspended replica back online, unless it has ended meanwhile. Call on the shard.</summary>
@@ -675,6 +688,7 @@ public sealed class Replica
         // The failure is cleared last, because other threads must not see a leader that has yet to begin its term.
         try
         {
+            Followers.ResetLags();
             Following.StartEpoch();
             Open();
         }

@@ -54,7 +54,7 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
                 move.Source.BeginSwitch().WhenEnded(shard, () => AfterRequests(loop, Release));
 
                 // A request that has not seen the switch posts its appends before its loop runs another task.
-                AfterRequests(shard, () => frozen(move.Stage != MoveStage.Ended && Suspend(move)));
+                AfterRequests(shard, () => frozen(Suspend(move)));
             })
         );
 
@@ -81,12 +81,8 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
         }
     }
 
-    // A replica that is already offline, or whose final writes fail, may be incomplete.
-    private static bool Suspend(ReplicaMove move)
-    {
-        // The appends of this turn must be written and parked before the new replica can report their results.
-        move.Source.Shard.EndTurn();
-        move.Source.PublishStaged();
-        return move.Source.TrySuspend(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}"));
-    }
+    // Fails if the final writes fail, because the log may then be incomplete.
+    private static bool Suspend(ReplicaMove move) =>
+        move is { Stage: not MoveStage.Ended, IsSourceUndisturbed: true }
+        && move.Source.TrySuspendAfterTurn(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}"));
 }

@@ -398,7 +398,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private async Procedure<string?> AbortAsync(ReplicaMove move, string? promotedPath)
     {
         string? leftover = null;
-        var keepsCopy = move.Source.Failure is { Error: ErrorCode.KafkaStorageError };
+        var keepsCopy = move.Source is { HasEnded: true, Failure.Error: ErrorCode.KafkaStorageError };
         if (move.Copy is { } copy)
         {
             if (keepsCopy)

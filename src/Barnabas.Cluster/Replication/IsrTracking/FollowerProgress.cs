@@ -31,6 +31,9 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>Clears all progress at the start of a leader epoch.</summary>
     public void StartEpoch() => Volatile.Write(ref _followers, []);
 
+    /// <summary>Gives each follower the full time to catch up, because a suspended leader has rejected its fetches.</summary>
+    public void ResetLags() => Array.ForEach(_followers, follower => follower.ResetLag());
+
     /// <summary>
     /// Records a fetch, which confirms that the follower has everything below <paramref name="fetchOffset"/>, unless its log diverges or is
     /// out of range. Call on the shard.

@@ -290,15 +290,37 @@ public sealed class ReplicaSwitchTests : IDisposable
         Assert.Equal(ErrorCode.None, append.Result);
     }
 
-    [Fact]
-    public void Move_continues_after_a_rewind_of_its_source()
+    // The rewind reports the source's directory, so a crash after a completed move would select the outdated copy.
+    [Theory, InlineData(true), InlineData(false)]
+    public void Rewind_ends_a_move_whose_destination_the_metadata_names(bool isSwitching)
     {
-        _fixture.Fill(3);
-        var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
-        MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
+        var source = Leader;
+        var requests = isSwitching ? BeginSwitch() : null;
+        _ = isSwitching ? null : _fixture.MoveUntilAssigning(_fixture.B);
+        Change(change => change.Directories = [_fixture.B.Id, new Uuid(2, 2)]);
+        MovesFixture.OnShard(source, () => source.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump();
+        requests?.Pump();
         _fixture.Respond();
-        AssertMoves(records: 3);
+        _fixture.Advance(1);
+        Assert.Equal((source, null, _fixture.A.Id), (Leader, source.Failure, _fixture.ReportedAssignments[^1].DirectoryId));
+        Assert.Empty(_fixture.InProgress);
+    }
+
+    [Fact]
+    public void Follower_does_not_lag_for_the_time_of_a_suspension()
+    {
+        Fetch(0);
+        Append();
+        MovesFixture.OnShard(Leader, () => Leader.ProposeIsr());
+        _fixture.Disk.Before = (call, path) =>
+            _ = path.EndsWith(".log", StringComparison.Ordinal) ? throw new DiskFullException("no space", 28) : 0;
+        Append();
+        _fixture.Advance(40_000);
+        Assert.NotNull(Leader.Failure);
+        _fixture.Disk.Before = null;
+        _fixture.Advance(2_000);
+        MovesFixture.OnShard(Leader, () => Assert.Equal((null, null), (Leader.Failure, Leader.ProposeIsr())));
     }
 
     [Fact]
@@ -312,14 +334,13 @@ public sealed class ReplicaSwitchTests : IDisposable
     }
 
     [Fact]
-    public void Canceled_move_restores_a_source_that_was_rewound()
+    public void Move_whose_source_was_rewound_restores_that_source()
     {
         var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
         MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump();
         Assert.Null(old.Failure);
         _fixture.ReportedAssignments.Clear();
-        _fixture.InProgress.Single().Cancel();
         _fixture.Respond();
         _fixture.Advance(1);
         Assert.False(File.Exists(Path.Join(Leader.Log.DirectoryPath, MoveMarker.FileName)));
