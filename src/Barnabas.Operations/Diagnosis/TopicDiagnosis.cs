@@ -60,13 +60,27 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
                     .SafeSettings.Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
                     .Select(safe => $"{safe.Key}={safe.Value}"),
             ];
+
+            // Nothing keeps an application from using a connector's prefix.
+            var condition = state.IsConnector ? $"if {topic} belongs to a capture or a mirror, " : "";
             if (missing.Length > 0)
             {
                 findings.Add(
                     new(
                         About,
-                        $"the cleanup of {topic} deletes current state, so {state.Consequence}: "
-                            + $"run {new ShellCommand("config set", ["topic", topic, .. missing])}"
+                        $"the cleanup of {topic} is unsafe for its state. Without that state, {state.Consequence}: "
+                            + $"{condition}run {new ShellCommand("config set", ["topic", topic, .. missing])}"
+                    )
+                );
+            }
+
+            if (state.IsConnector && cluster.Topics.First(each => each.Name == topic).Partitions.Count is > 1 and var count)
+            {
+                findings.Add(
+                    new(
+                        About,
+                        $"{topic} has {count} partitions, but a state topic needs one: {condition}its next start fails, "
+                            + "so create that capture or mirror again with another name"
                     )
                 );
             }

@@ -1,6 +1,7 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Offsets;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Operations.Topics;
@@ -10,14 +11,8 @@ internal sealed class RecordDeletionPlan
 {
     private const string PolicyKey = "cleanup.policy";
 
-    private RecordDeletionPlan(IReadOnlyDictionary<TopicPartition, long> offsets, bool allowsInternal)
-    {
-        Offsets = offsets;
-        Warnings =
-        [
-            .. Topics.SelectMany(topic => StateLoss.Check(topic, "deleting its records", allowsInternal, "Brokers do not allow that")),
-        ];
-    }
+    private RecordDeletionPlan(IReadOnlyDictionary<TopicPartition, long> offsets, string[] warnings) =>
+        (Offsets, Warnings) = (offsets, warnings);
 
     /// <summary>The state that the change destroys.</summary>
     public IReadOnlyList<string> Warnings { get; }
@@ -25,30 +20,34 @@ internal sealed class RecordDeletionPlan
     /// <summary>The new log start offsets. Records that arrive after the planning are not deleted.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Offsets { get; }
 
-    private IEnumerable<string> Topics => Offsets.Keys.Select(partition => partition.Topic).Distinct();
+    /// <summary>The logs before the deletion. Empty for exact offsets.</summary>
+    public IReadOnlyDictionary<TopicPartition, LogOffsets> Logs { get; private init; } = new Dictionary<TopicPartition, LogOffsets>();
 
     /// <summary>
     /// Plans to delete the records before a target. It explains in advance why brokers would reject DeleteRecords, whose response has only
     /// an error code, for the topics whose configuration the principal may describe.
     /// </summary>
+    /// <param name="admin">The client.</param>
+    /// <param name="topics">The topics.</param>
+    /// <param name="readLogs">Returns the target and the logs. It runs after the checks, whose errors explain more than its own.</param>
+    /// <param name="cancellationToken">Cancels the requests.</param>
     /// <exception cref="ArgumentException">A topic is internal, is only compacted, or is a mirror topic.</exception>
     public static async Task<RecordDeletionPlan> CreateAsync(
         Admin admin,
-        OffsetTarget target,
-        IReadOnlyDictionary<TopicPartition, LogOffsets> logs,
+        string[] topics,
+        Func<Task<(OffsetTarget Target, IReadOnlyDictionary<TopicPartition, LogOffsets> Logs)>> readLogs,
         CancellationToken cancellationToken
     )
     {
-        var plan = new RecordDeletionPlan(
-            logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value),
-            allowsInternal: false
-        );
-        await CheckConfigsAsync(admin, plan.Topics, cancellationToken).ConfigureAwait(false);
-        return plan;
+        var warnings = CheckState(topics, allowsInternal: false);
+        await CheckConfigsAsync(admin, topics, cancellationToken).ConfigureAwait(false);
+        var (target, logs) = await readLogs().ConfigureAwait(false);
+        return new(logs.ToDictionary(log => log.Key, log => target.Resolve(log.Key, log.Value)!.Value), warnings) { Logs = logs };
     }
 
     /// <summary>Plans exact offsets, or -1 for the end, and leaves the rejection of each partition to its leader.</summary>
-    public static RecordDeletionPlan FromOffsets(IReadOnlyDictionary<TopicPartition, long> offsets) => new(offsets, allowsInternal: true);
+    public static RecordDeletionPlan FromOffsets(IReadOnlyDictionary<TopicPartition, long> offsets) =>
+        new(offsets, CheckState(offsets.Keys.Select(partition => partition.Topic).Distinct(), allowsInternal: true));
 
     /// <summary>Deletes the records.</summary>
     /// <exception cref="AdminException">The deletion failed for some partitions.</exception>
@@ -66,6 +65,9 @@ internal sealed class RecordDeletionPlan
         return Offsets.Keys.ToDictionary(each => each, each => leaders[each].Failure is { } failure ? new(default, failure) : starts[each]);
     }
 
+    private static string[] CheckState(IEnumerable<string> topics, bool allowsInternal) =>
+        [.. topics.SelectMany(topic => StateLoss.Check(topic, "deleting its records", allowsInternal, "Brokers do not allow that"))];
+
     private static async Task CheckConfigsAsync(Admin admin, IEnumerable<string> topics, CancellationToken cancellationToken)
     {
         var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics, cancellationToken).ConfigureAwait(false);
@@ -80,8 +82,12 @@ internal sealed class RecordDeletionPlan
             if (values.GetValueOrDefault(PolicyKey) is { Length: > 0 } policy && !policy.Contains("delete", StringComparison.Ordinal))
             {
                 throw new ArgumentException(
-                    $"{topic} is compacted, and brokers delete records only if {PolicyKey} includes delete. Write tombstones, or set "
-                        + $"{PolicyKey}=compact,delete, with which retention also deletes old records"
+                    $"{topic} is compacted, and brokers delete records only if {PolicyKey} includes delete. "
+                        + (
+                            StateTopics.Find(topic) is { } state
+                                ? $"Keep that policy, because this is a state topic: without its records, {state.Consequence}"
+                                : $"Write tombstones, or set {PolicyKey}=compact,delete, with which retention also deletes old records"
+                        )
                 );
             }
         }

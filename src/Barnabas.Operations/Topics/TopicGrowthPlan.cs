@@ -13,7 +13,7 @@ internal sealed class TopicGrowthPlan
         (Topic, Count) = (topic, count);
 
         // A coordinator finds its state by a hash over the partition count, and the other owners require the count that they created.
-        Warnings = IsEmpty ? [] : StateLoss.Check(topic.Name, "adding partitions to it", allowsInternal);
+        Warnings = count <= topic.Partitions.Count ? [] : StateLoss.Check(topic.Name, "adding partitions to it", allowsInternal);
     }
 
     /// <summary>The state that the change destroys.</summary>

@@ -83,7 +83,7 @@ internal static class TopicChanges
         {
             // Records that arrive after the review are not deleted.
             var end = new OffsetTarget.End();
-            IReadOnlyDictionary<TopicPartition, LogOffsets> logs =
+            async Task<IReadOnlyDictionary<TopicPartition, LogOffsets>> ReadLogsAsync() =>
                 visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"
                     ? OffsetRange
                         .Parse(reviewed)
@@ -93,8 +93,15 @@ internal static class TopicChanges
                         [.. topic.Partitions.Select(each => new TopicPartition(topic.Name, each.Partition))],
                         visit.Options.PageTimeout
                     );
-            var deletion = await RecordDeletionPlan.CreateAsync(visit.Admin, end, logs, visit.CancellationToken);
-            var ranges = logs.Select(log => new OffsetRange(log.Key.Partition, log.Value.Start, deletion.Offsets[log.Key])).ToList();
+            var deletion = await RecordDeletionPlan.CreateAsync(
+                visit.Admin,
+                [topic.Name],
+                async () => (end, await ReadLogsAsync()),
+                visit.CancellationToken
+            );
+            var ranges = deletion
+                .Logs.Select(log => new OffsetRange(log.Key.Partition, log.Value.Start, deletion.Offsets[log.Key]))
+                .ToList();
             return new ChangePlan(visit.Format(new ShellCommand("topic purge", topic.Name).WithFlag("--execute")), async () =>
             {
                 RejectIfRecreated(visit, topic);

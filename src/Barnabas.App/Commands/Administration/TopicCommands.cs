@@ -319,11 +319,17 @@ internal static class TopicCommands
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
-            var (target, logs) = await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
-            var plan = await RecordDeletionPlan.CreateAsync(admin, target, logs, token).ConfigureAwait(false);
+            var plan = await RecordDeletionPlan
+                .CreateAsync(
+                    admin,
+                    [.. topics.Select(topic => topic.Name)],
+                    async () => await AdminCommand.ReadPositionAsync(admin, parsed, position, partitions, token).ConfigureAwait(false),
+                    token
+                )
+                .ConfigureAwait(false);
             PlanOutput.Warn(plan.Warnings);
             var table = new Table("topic", "partition", "start", "new start");
-            Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, logs[item].Start, plan.Offsets[item]));
+            Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, plan.Logs[item].Start, plan.Offsets[item]));
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
                 await plan.ExecuteAsync(admin, token).ConfigureAwait(false);

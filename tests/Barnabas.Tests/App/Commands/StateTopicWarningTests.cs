@@ -114,7 +114,24 @@ public sealed class StateTopicWarningTests : IAsyncLifetime
         Assert.Empty(await FindAsync());
 
         async Task<string[]> FindAsync() =>
-            [.. (await RunAsync("doctor")).Output.Split('\n').Where(line => line.Contains("deletes current state"))];
+            [.. (await RunAsync("doctor")).Output.Split('\n').Where(line => line.Contains("is unsafe for its state"))];
+    }
+
+    [Fact]
+    public async Task Doctor_reports_a_state_topic_with_a_second_partition()
+    {
+        await CreateCompactedAsync("_mirror.dr");
+        await RunAsync("topic alter _mirror.dr -p 2");
+        Assert.Contains("_mirror.dr has 2 partitions, but a state topic needs one", (await RunAsync("doctor")).Output);
+    }
+
+    [Fact]
+    public async Task Trim_names_the_state_before_a_wrong_offset_and_does_not_advise_another_policy()
+    {
+        await CreateCompactedAsync("_mirror.dr");
+        var errors = (await RunAsync("topic trim _mirror.dr --before 999")).Errors;
+        Assert.Contains("Keep that policy, because this is a state topic", errors);
+        Assert.DoesNotContain("compact,delete", errors);
     }
 
     private Task CreateCompactedAsync(string topic) =>
