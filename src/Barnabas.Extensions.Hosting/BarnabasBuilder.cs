@@ -193,7 +193,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddRecordHandler(groupId, topic, configure, CreateScopedHandler<TKey, TValue, THandler>);
+        return AddRecordHandler(groupId, topic, configure, typeof(THandler), CreateScopedHandler<TKey, TValue, THandler>);
     }
 
     /// <summary>Registers a hosted consumer that passes each record to a delegate.</summary>
@@ -206,7 +206,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
+    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, handle.Method, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that passes batches to a handler class, one at a time and each in a new service scope. See
@@ -223,7 +223,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IBatchHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddBatchHandler<TKey, TValue>(groupId, topic, configure, services => async (records, cancellationToken) =>
+        return AddBatchHandler<TKey, TValue>(groupId, topic, configure, typeof(THandler), services => async (records, cancellationToken) =>
             {
                 await using var scope = services.CreateAsyncScope();
                 await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(records, cancellationToken).ConfigureAwait(false);
@@ -240,7 +240,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
+    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, handle.Method, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that resolves the checks of half messages with a checker class, in a new service scope for each check.
@@ -277,7 +277,10 @@ public sealed class BarnabasBuilder
         )
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
-            return new(deserializer.Bind(prepared => new CheckHandler<TKey, TValue>(CheckAsync, prepared, forwarder, logger).HandleAsync));
+            return new(
+                typeof(TChecker),
+                deserializer.Bind(prepared => new CheckHandler<TKey, TValue>(CheckAsync, prepared, forwarder, logger).HandleAsync)
+            );
 
             async Task<LocalTransactionOutcome> CheckAsync(TransactionCheck<TKey, TValue> check, CancellationToken cancellationToken)
             {
@@ -392,11 +395,13 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
+        object handlerId,
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
+                handlerId,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle(prepared.Deserialize(record), cancellationToken))
             );
         });
@@ -405,11 +410,13 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
+        object handlerId,
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
+                handlerId,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle([prepared.Deserialize(record)], cancellationToken)),
                 deserializer.BindBatch(handle)
             );
@@ -452,7 +459,7 @@ public sealed class BarnabasBuilder
     {
         var (keys, values) = CreateLookups<TKey, TValue>();
 
-        _services.TryAddSingleton<RetryTopicReaders>();
+        _services.TryAddSingleton<RetryTopicClaims>();
 
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
@@ -470,8 +477,8 @@ public sealed class BarnabasBuilder
             var forwarder = new FailedRecordForwarder(_serdes.Configuration, options, groupId, sendsOutcomes, logger);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             health.Add(forwarder);
-            var (handlers, readers) = (createHandlers(services, deserializer, forwarder), services.GetRequiredService<RetryTopicReaders>());
-            return new HostedConsumer(topic, options, handlers, forwarder, readers, health, logger);
+            var (handlers, claims) = (createHandlers(services, deserializer, forwarder), services.GetRequiredService<RetryTopicClaims>());
+            return new HostedConsumer(topic, options, handlers, forwarder, claims, health, logger);
         });
         return _root;
     }

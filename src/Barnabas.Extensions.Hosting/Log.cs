@@ -87,10 +87,10 @@ internal static partial class Log
     [LoggerMessage(
         18,
         LogLevel.Warning,
-        "Group {GroupId} handles a record of {RetryTopic} that first failed in group {OriginGroupId} and topic {OriginTopic}. If another "
-            + "application uses this retry topic, its records reach the wrong handler; give each consumer its own retry topics"
+        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so each handles the other's failed records with its own "
+            + "options. Give each consumer its own retry topics"
     )]
-    public static partial void ForeignRetry(ILogger logger, string? groupId, string retryTopic, string originGroupId, string originTopic);
+    public static partial void SharedRetryTopic(ILogger logger, string? groupId, string retryTopic);
 
     [LoggerMessage(30, LogLevel.Warning, "The consumer {GroupId} cannot write to {Topic}: {Problem}")]
     public static partial void CannotForward(ILogger logger, string? groupId, string topic, string problem);

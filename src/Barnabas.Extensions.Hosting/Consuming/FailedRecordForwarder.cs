@@ -15,7 +15,6 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
-        Group = Prefix + "group",
         Error = Prefix + "error",
         Retries = Prefix + "retries";
     private const int MaxMessageChars = 1000;
@@ -53,10 +52,6 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
     /// <summary>Returns how often a record from the retry topic of a backoff has passed through the schedule topic.</summary>
     public static int GetRetries(RawRecord record) => Math.Min(CheckHeaders.ReadNumber(record.Headers, Retries) ?? 1, int.MaxValue - 1);
 
-    /// <summary>Returns the group and the topic in which a forwarded record first failed, or null if it lacks those headers.</summary>
-    public static (string GroupId, string Topic)? FindOrigin(RawRecord record) =>
-        (FindText(record, Group), FindText(record, Topic)) is ({ } groupId, { } topic) ? (groupId, topic) : null;
-
     /// <summary>Starts checking in the background that the consumer can write its topics.</summary>
     public void Start() => _check?.Start();
 
@@ -91,9 +86,6 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
         await (_check?.DisposeAsync() ?? default).ConfigureAwait(false);
         await (_producers?.DisposeAsync() ?? default).ConfigureAwait(false);
     }
-
-    private static string? FindText(RawRecord record, string name) =>
-        Array.FindLast(record.Headers.ToArray(), header => header.Key == name).Value is { } value ? Encoding.UTF8.GetString(value) : null;
 
     private static async Task ScheduleAsync(
         Producer<byte[]?, byte[]?> producer,
@@ -164,14 +156,14 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
         var headers = record.Headers.ToArray().ToList();
 
         // A record from a retry or dead-letter topic keeps its original position. One that was replayed to its topic has a new one.
-        if (FindText(record, Topic) is not { } origin || origin == record.Topic)
+        if (headers.FindLast(header => header.Key == Topic).Value is not { } origin || Encoding.UTF8.GetString(origin) == record.Topic)
         {
             headers.RemoveAll(header => header.Key.StartsWith(Prefix, StringComparison.Ordinal));
             headers.Add(CreateHeader(Topic, record.Topic));
             headers.Add(CreateHeader(Prefix + "partition", record.Partition.Partition));
             headers.Add(CreateHeader(Prefix + "offset", record.Offset));
             headers.Add(CreateHeader(Prefix + "timestamp", record.TimestampMs));
-            headers.Add(CreateHeader(Group, _groupId));
+            headers.Add(CreateHeader(Prefix + "group", _groupId));
         }
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>Decides whether a failed record is retried or forwarded to another topic. Safe on any thread.</summary>
+/// <summary>Decides whether a failed record is retried or forwarded to another topic. Immutable.</summary>
 /// <param name="options">The attempt limit and the delays.</param>
 /// <param name="isRetryTopic">Whether the record comes from a retry topic, where it gets one attempt.</param>
 /// <param name="nextTopic">The topic for records whose attempts are exhausted, or null.</param>
@@ -26,9 +26,6 @@ internal sealed class FailurePolicy(
 
     /// <summary>How long a forward may take before it degrades the health check. It fails only at the delivery timeout.</summary>
     private static readonly TimeSpan SlowForward = TimeSpan.FromSeconds(10);
-
-    /// <summary>Why the latest failed forward failed.</summary>
-    private volatile string? _forwardingError;
 
     /// <summary>Whether a record that fails with this error gets no further attempt, because of the record's own content.</summary>
     public bool IsPermanent(Exception error) =>
@@ -91,7 +88,7 @@ internal sealed class FailurePolicy(
         catch (BarnabasException sendError)
         {
             Log.NotSentOn(logger, record.Partition.ToString(), record.Offset, topic, sendError);
-            _forwardingError = $"it cannot be forwarded to {topic}: {sendError.Message}";
+            health.ReportStuck(record, $"it has failed, and cannot be forwarded to {topic}: {sendError.Message}");
             return false;
         }
     }
@@ -114,12 +111,11 @@ internal sealed class FailurePolicy(
 
         if (count == 1 && FindNextTopic(error, failures) is not null)
         {
-            health.ReportStuck(
-                record,
-                $"{(error is RejectRecordException ? "the handler rejected it" : "it has failed")}, but {_forwardingError}"
-            );
+            // The failed forward has reported its own cause.
+            return TimeSpan.FromMilliseconds(delayMs);
         }
-        else if (error is RejectRecordException)
+
+        if (error is RejectRecordException)
         {
             health.ReportStuck(record, $"the handler rejected it, but DeadLetterTopic is not set: {error.Message}");
         }

@@ -3,8 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Barnabas.Extensions.Hosting.Consuming;
 
-/// <summary>The application's handler. A batch handler also has a single-record form, which retry topics use. Immutable.</summary>
-internal sealed record Handlers(HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
+/// <summary>The application's handler. Immutable.</summary>
+/// <param name="Id">The handler's type or method.</param>
+/// <param name="Record">The handler of single records. A batch handler has this form too, for retry topics.</param>
+/// <param name="Batch">The handler of batches, or null.</param>
+internal sealed record Handlers(object Id, HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
 
 /// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
@@ -12,7 +15,7 @@ internal sealed class HostedConsumer(
     HandlingOptions options,
     Handlers handlers,
     FailedRecordForwarder forwarder,
-    RetryTopicReaders readers,
+    RetryTopicClaims claims,
     BarnabasHealthCheck health,
     ILogger logger
 ) : HostedReader
@@ -20,15 +23,6 @@ internal sealed class HostedConsumer(
     private const string HangReason = "its handler ignores the cancellation token and does not return";
 
     private readonly List<HandlingLoop> _loops = [];
-    private readonly RetryTopicReader _reader = readers.Add(
-        new(
-            options.Consumer.BootstrapServers,
-            options.Consumer.GroupId,
-            SplitTopics(topics, options.Consumer.GroupId),
-            [.. GetRetryTopics(options).Select(retry => retry.Topic)],
-            handlers.Record
-        )
-    );
 
     // Each loop has its own workers, so several loops share these slots to stay within the limit.
     private SemaphoreSlim? _slots;
@@ -53,9 +47,10 @@ internal sealed class HostedConsumer(
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout!.Value, TimeSpan.Zero);
-        var (names, retryTopics) = (_reader.Topics, GetRetryTopics(options));
+        var names = SplitTopics(topics, options.Consumer.GroupId);
+        var retryTopics = options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
         options.Backoff?.Validate(options, names);
-        RejectForwardingCycle();
+        ValidateForwarding(names, [.. retryTopics.Select(retry => retry.Topic)]);
         _slots = retryTopics.Count > 0 ? new SemaphoreSlim(Concurrency) : null;
 
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
@@ -89,14 +84,11 @@ internal sealed class HostedConsumer(
         await forwarder.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static IList<RetryTopic> GetRetryTopics(HandlingOptions options) =>
-        options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
-
-    private void RejectForwardingCycle()
+    private void ValidateForwarding(string[] names, string[] retryTopics)
     {
         var deadLetterTopic =
             options.DeadLetterTopic is { } topic && forwarder.Producers.HasConsumerAddress ? [topic] : Array.Empty<string>();
-        string[] stages = [.. _reader.Topics.Distinct(), .. _reader.RetryTopics, .. deadLetterTopic];
+        string[] stages = [.. names.Distinct(), .. retryTopics, .. deadLetterTopic];
         if (stages.CountBy(name => name).FirstOrDefault(each => each.Value > 1).Key is { } repeated)
         {
             throw new ArgumentException(
@@ -104,6 +96,8 @@ internal sealed class HostedConsumer(
                     + "topic, so a failing record could be forwarded endlessly. Use a different topic for each."
             );
         }
+
+        Array.ForEach(retryTopics, name => claims.Add(name, options, handlers.Id, logger));
     }
 
     private void Add(string[] names, TimeSpan delay, int stage)
@@ -124,7 +118,7 @@ internal sealed class HostedConsumer(
         }
         else
         {
-            var source = preparation.Guard(stage == 0 ? handlers.Record : readers.Route(_reader, names[0], logger), record => record);
+            var source = preparation.Guard(handlers.Record, record => record);
             var handler = new TimedHandler<RawRecord>(source, options, _slots, record => loop.Health.ReportStuck(record, HangReason));
             loop.Start(new RecordProcessor(handler, delay, Concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);
         }

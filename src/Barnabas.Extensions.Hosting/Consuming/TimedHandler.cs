@@ -29,7 +29,13 @@ internal sealed class TimedHandler<T>(HandlerSource<T> source, HandlingOptions o
     public async ValueTask HandleAsync(T input, CancellationToken cancellationToken)
     {
         var handle = await source(input, cancellationToken).ConfigureAwait(false);
-        await (slots?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+
+        // A longer wait and the attempt together could exceed max.poll.interval.ms.
+        if (slots is not null && !await slots.WaitAsync(_grace, cancellationToken).ConfigureAwait(false))
+        {
+            throw new PostponeException(TimeSpan.FromMilliseconds(1));
+        }
+
         try
         {
             await AttemptAsync(handle, input, cancellationToken).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker;
@@ -12,7 +11,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Barnabas.Client.Tests.Hosting;
 
-/// <summary>Tests which handler receives a forwarded record, and what waits for a forward.</summary>
+/// <summary>Tests which forwarding topics a host accepts, and what waits for a forward.</summary>
 public sealed class RetryTopicTests
 {
     private static readonly (string, string)[] QuickGroup =
@@ -21,71 +20,28 @@ public sealed class RetryTopicTests
         ("Consumer:auto.commit.interval.ms", "10"),
     ];
 
-    [Theory, InlineData("g"), InlineData("other")]
-    public async Task Shared_retry_topic_returns_each_record_to_its_own_handler(string secondGroup)
+    [Theory, InlineData("g", false), InlineData("other", true), InlineData("g", true)]
+    public async Task Shared_retry_topic_needs_one_group_and_one_handler(string secondGroup, bool hasSameHandler)
     {
         await using var broker = await Consumers.StartBrokerAsync();
-        BrokersFixture.CreateTopic(broker.Port, "retry");
-        await Hosts.WriteAsync(broker.Port, "orders", ("a", "order"));
-        await Hosts.WriteAsync(broker.Port, "refunds", ("b", "refund"));
-        var retried = new ConcurrentQueue<string>();
-        var host = await Hosts.StartAsync(
-            broker.Port,
-            (_, barnabas) =>
-            {
-                Add(barnabas, "g", "orders");
-                Add(barnabas, secondGroup, "refunds");
-            },
-            QuickGroup
-        );
-        foreach (var group in new[] { "g", secondGroup })
+        var log = new HostLog();
+        var starting = Hosts.StartAsync(broker.Port, (services, barnabas) =>
         {
-            await Polling.Until(async () => await Hosts.GetCommittedOffsetAsync(broker.Port, group, "retry") >= 2);
+            log.AddTo(services);
+            barnabas.AddConsumer<string, string>("g", "orders", Handle, RetryOnce);
+            barnabas.AddConsumer<string, string>(secondGroup, "refunds", hasSameHandler ? Handle : (_, _) => default, RetryOnce);
+        });
+        if (secondGroup == "g" && hasSameHandler)
+        {
+            await Hosts.StopAsync(await starting);
+            Assert.Equal(1, log.Count("share the retry topic retry"));
+        }
+        else
+        {
+            Assert.Contains("would reach the wrong handler", (await Assert.ThrowsAsync<ArgumentException>(() => starting)).Message);
         }
 
-        await Hosts.StopAsync(host);
-        Assert.Equal(["orders: order", "refunds: refund"], retried.Distinct().Order());
-
-        void Add(BarnabasBuilder barnabas, string group, string topic) =>
-            barnabas.AddConsumer<string, string>(
-                group,
-                topic,
-                (record, _) =>
-                {
-                    retried.Enqueue(record.Topic == "retry" ? $"{topic}: {record.Value}" : throw new InvalidDataException());
-                    return default;
-                },
-                RetryOnce
-            );
-    }
-
-    [Fact]
-    public async Task Retry_of_another_application_is_handled_with_a_warning()
-    {
-        await using var broker = await Consumers.StartBrokerAsync();
-        await WriteWithOriginAsync(broker.Port, "retry", originTopic: "refunds");
-        var (log, handled) = (new HostLog(), new ConcurrentQueue<string>());
-        var host = await Hosts.StartAsync(
-            broker.Port,
-            (services, barnabas) =>
-            {
-                log.AddTo(services);
-                barnabas.AddConsumer<string, string>(
-                    "g",
-                    "orders",
-                    (record, _) =>
-                    {
-                        handled.Enqueue(record.Value);
-                        return default;
-                    },
-                    RetryOnce
-                );
-            },
-            QuickGroup
-        );
-        Polling.Until(() => !handled.IsEmpty);
-        await Hosts.StopAsync(host);
-        Assert.Equal(1, log.Count("first failed in group old and topic refunds"));
+        static ValueTask Handle(ConsumeRecord<string, string> record, CancellationToken cancellationToken) => default;
     }
 
     [Theory, InlineData("input", "g"), InlineData("elsewhere", "old")]

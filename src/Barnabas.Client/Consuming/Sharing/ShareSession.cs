@@ -171,6 +171,7 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     {
         var settings = core.Settings.Consumer;
         _connection ??= core.Client.Endpoints.GetOrAdd(broker, ConnectionUse.Fetch).Open();
+        LastFetchUs = NowUs;
         if (_isAbandoned)
         {
             // A broker that has not noticed the end of the old connection would keep its locks in the new session, until they expire.
@@ -194,7 +195,6 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         };
         var call = new ShareCall(request, wanted, _partitions, sent, settings, OnCompleted);
         _partitions = wanted;
-        LastFetchUs = NowUs;
         Send(call, waitMs);
     }
 
