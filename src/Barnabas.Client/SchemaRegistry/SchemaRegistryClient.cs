@@ -11,7 +11,7 @@ public sealed class SchemaRegistryClient : IDisposable
 {
     private readonly RegistryClient _routes;
     private readonly LookupCache<SchemaTag, SchemaDefinition> _schemas;
-    private readonly Action<string>? _onWarning;
+    private readonly Action<string> _onWarning;
     private volatile bool _isDisposed;
 
     /// <summary>Creates a client without credentials, which connects on first use.</summary>
@@ -28,10 +28,10 @@ public sealed class SchemaRegistryClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         IsAbandoned = options.ParseAbandonedIds();
-        _routes = new RegistryClient(options.CreateTransport(options.OnWarning));
+        _onWarning = options.OnWarning ?? (warning => Console.Error.WriteLine($"Barnabas.Client: {warning}"));
+        _routes = new RegistryClient(options.CreateTransport(_onWarning));
         MaxCachedSchemas = options.MaxCachedSchemas;
         _schemas = new(MaxCachedSchemas, failureMs: 0, FetchAsync);
-        _onWarning = options.OnWarning;
     }
 
     internal int MaxCachedSchemas { get; }
@@ -120,7 +120,7 @@ public sealed class SchemaRegistryClient : IDisposable
 
     internal Task<SchemaDefinition?> FindSchemaAsync(SchemaTag tag) => _schemas.GetAsync(tag);
 
-    internal void Warn(string message) => _onWarning?.Invoke(message);
+    internal void Warn(string message) => ClientOptions.Invoke(_onWarning, message);
 
     /// <inheritdoc cref="RegistryClient.ListVersionsAsync"/>
     internal Task<int[]> ListVersionsAsync(string subject, bool includesDeleted, CancellationToken cancellationToken) =>

@@ -96,7 +96,10 @@ public sealed class SchemaRegistryOptions
     /// </summary>
     public string? AbandonedSchemaIds { get; set; }
 
-    /// <summary>Receives warnings, such as an unusable renewal of <see cref="CaFile"/>. It runs on any thread and must not block.</summary>
+    /// <summary>
+    /// Receives warnings, such as a schema that differs from a serde's type. It runs on any thread and must not block. Its exceptions are
+    /// ignored. By default, warnings go to standard error.
+    /// </summary>
     public Action<string>? OnWarning { get; set; }
 
     /// <summary>The warning for each key that has no effect. They are reported when a client is created.</summary>
