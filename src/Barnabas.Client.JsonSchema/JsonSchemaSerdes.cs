@@ -112,7 +112,7 @@ public static class JsonSchemaSerdes
         }
     }
 
-    // Consumers retry a failed preparation forever, so a schema that cannot be parsed must count as one that declares nothing.
+    // Consumers retry a failed preparation forever, so a schema that cannot be parsed must count as unknown.
     private static async Task<SchemaShape> LoadWriterAsync(SchemaRegistryClient registry, SchemaDefinition writer)
     {
         try
@@ -121,7 +121,7 @@ public static class JsonSchemaSerdes
         }
         catch (Exception error) when (error is InsufficientExecutionStackException or InvalidOperationException or ArgumentException)
         {
-            return SchemaShape.Any;
+            return SchemaShape.Unknown;
         }
     }
 

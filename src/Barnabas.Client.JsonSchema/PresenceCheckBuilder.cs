@@ -5,8 +5,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Barnabas.Client.JsonSchema;
 
 /// <summary>
-/// Decides which properties the records of one writer's schema must have: those that the reader needs and that this schema does not
-/// declare. A writer that declares a property may omit it, usually because it is zero. Owned by one call.
+/// Decides which properties the records of one writer's schema must have: those that the reader needs and that this schema certainly does
+/// not declare. A writer that declares a property may omit it, usually because it is zero. Owned by one call.
 /// </summary>
 internal sealed class PresenceCheckBuilder
 {
@@ -51,7 +51,7 @@ internal sealed class PresenceCheckBuilder
 
     private PresenceCheck? Get(JsonTypeInfo? type, Shapes reader, Shapes writer, bool isSubtype = false)
     {
-        if (type is null || type.Kind == JsonTypeInfoKind.None)
+        if (type is null || type.Kind == JsonTypeInfoKind.None || writer.IsPartial)
         {
             return null;
         }
@@ -126,6 +126,8 @@ internal sealed class PresenceCheckBuilder
                 }
             }
         }
+
+        public bool IsPartial => _all.Any(each => each.IsPartial);
 
         public bool Is(Shapes other) => _all.SetEquals(other._all);
 

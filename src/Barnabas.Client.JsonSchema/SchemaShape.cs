@@ -26,6 +26,12 @@ internal sealed class SchemaShape
 {
     public static SchemaShape Any { get; } = new();
 
+    /// <summary>Stands for a schema that cannot be found or parsed.</summary>
+    public static SchemaShape Unknown { get; } = new() { IsPartial = true };
+
+    /// <summary>Whether the schema may declare properties that this shape lacks, at any depth.</summary>
+    public bool IsPartial { get; set; }
+
     public string? Title { get; set; }
 
     public bool HasDefault { get; set; }

@@ -7,12 +7,28 @@ using Barnabas.Client.SchemaRegistry;
 namespace Barnabas.Client.JsonSchema;
 
 /// <summary>
-/// Parses a JSON schema and its references. Whatever it does not understand allows every value, because the registry decides whether a
-/// schema is valid. Owned by one call.
+/// Parses a JSON schema and its references. Whatever it does not understand allows every value and may declare any property, because the
+/// registry decides whether a schema is valid. Owned by one call.
 /// </summary>
 internal sealed class SchemaShapeParser
 {
     private const int MaxReferences = 200;
+
+    /// <summary>The keywords that can declare properties, and that a shape does not represent.</summary>
+    private static readonly string[] IgnoredKeywords =
+    [
+        "patternProperties",
+        "prefixItems",
+        "then",
+        "else",
+        "dependencies",
+        "dependentSchemas",
+        "$dynamicRef",
+        "$recursiveRef",
+    ];
+
+    /// <summary>The keywords that can declare properties, and that a shape represents unless they are next to a reference.</summary>
+    private static readonly string[] StructuralKeywords = ["properties", "additionalProperties", "items", "allOf", "anyOf", "oneOf"];
 
     private readonly Dictionary<JsonNode, SchemaShape> _shapes = new(ReferenceEqualityComparer.Instance);
     private readonly Queue<(JsonObject Json, SchemaShape Shape, Document Document)> _pending = new();
@@ -66,7 +82,8 @@ internal sealed class SchemaShapeParser
         }
         catch (SchemaRegistryException error) when (!error.IsRetriable)
         {
-            // A producer may lack the permission to read the subject, which it does not need in order to write.
+            // A client may lack the permission to read the subject, which it needs only for the checks.
+            registry.Warn($"The values that a JSON schema's reference describes are not checked until a restart. {error.Message}");
             return null;
         }
     }
@@ -127,7 +144,7 @@ internal sealed class SchemaShapeParser
             for (var i = 0; i < list.Count; i++)
             {
                 BreakCycles(list[i], isFinished);
-                list[i] = isFinished[list[i]] ? list[i] : SchemaShape.Any;
+                list[i] = isFinished[list[i]] ? list[i] : SchemaShape.Unknown;
             }
         }
 
@@ -151,7 +168,12 @@ internal sealed class SchemaShapeParser
     {
         if (json is not JsonObject schema)
         {
-            return json?.GetValueKind() == JsonValueKind.False ? new() { Types = JsonTypes.None } : SchemaShape.Any;
+            return json?.GetValueKind() switch
+            {
+                JsonValueKind.True => SchemaShape.Any,
+                JsonValueKind.False => new() { Types = JsonTypes.None },
+                _ => SchemaShape.Unknown,
+            };
         }
 
         if (!_shapes.TryGetValue(schema, out var shape))
@@ -167,18 +189,20 @@ internal sealed class SchemaShapeParser
     {
         shape.Title = GetText(json["title"]);
         shape.HasDefault = json.ContainsKey("default");
+        shape.IsPartial = IgnoredKeywords.Any(json.ContainsKey) || (json.ContainsKey("anyOf") && json.ContainsKey("oneOf"));
 
         // Up to draft 7, a reference replaces the other keywords of its schema.
         if (GetText(json["$ref"]) is { } reference)
         {
+            shape.IsPartial |= StructuralKeywords.Any(json.ContainsKey);
             shape.All.Add(Resolve(reference, json, document));
             return;
         }
 
         shape.Types = ParseType(json["type"]);
         shape.Values = json.ContainsKey("const") ? [ParseValue(json["const"])] : (json["enum"] as JsonArray)?.Select(ParseValue).ToArray();
-        shape.Items = json.ContainsKey("prefixItems") ? null : GetShape(json["items"], document);
-        shape.Additional = json.ContainsKey("patternProperties") ? null : GetShape(json["additionalProperties"], document);
+        shape.Items = json.ContainsKey("prefixItems") ? null : GetShape(json["items"] ?? true, document);
+        shape.Additional = json.ContainsKey("patternProperties") ? null : GetShape(json["additionalProperties"] ?? true, document);
         shape.All.AddRange((json["allOf"] as JsonArray ?? []).Select(each => GetShape(each, document)));
         shape.Branches.AddRange(((json["anyOf"] ?? json["oneOf"]) as JsonArray ?? []).Select(each => GetShape(each, document)));
 
@@ -198,7 +222,7 @@ internal sealed class SchemaShapeParser
         var pointer = parts is [_, var fragment] ? Uri.UnescapeDataString(fragment) : "";
         if ((parts[0] == "" ? document : document.References.GetValueOrDefault(parts[0])) is not { } target || pointer is [not '/', ..])
         {
-            return SchemaShape.Any;
+            return SchemaShape.Unknown;
         }
 
         // A local pointer starts at the nearest schema that has its own URI.

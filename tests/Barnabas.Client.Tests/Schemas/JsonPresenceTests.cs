@@ -5,6 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.JsonSchema;
 using Barnabas.Client.SchemaRegistry;
 using Barnabas.Client.Serialization;
+using Barnabas.Client.Tests.Support;
 using static Barnabas.Client.Tests.Schemas.RegistryBroker;
 
 namespace Barnabas.Client.Tests.Schemas;
@@ -64,6 +65,37 @@ public sealed partial class JsonPresenceTests(RegistryBroker broker)
 
         Assert.Contains(path, Assert.Throws<JsonException>(() => Read(reader, id, json)).Message);
     }
+
+    [Theory, InlineData(401), InlineData(403), InlineData(404)]
+    public void Reference_that_the_registry_withholds_is_a_warning_and_only_its_values_are_not_checked(int status)
+    {
+        const string Schema = """
+            {"schemaType":"JSON","references":[{"name":"p.json","subject":"payment","version":1}],
+             "schema":"{\"properties\":{\"Items\":{\"items\":{\"$ref\":\"p.json\"}}}}"}
+            """;
+        var (requests, warnings) = (0, new List<string>());
+        using var server = new WebServer(_ =>
+            requests++ == 0 ? (200, Schema) : (status, $$"""{"error_code":{{status}}01,"message":"no"}""")
+        );
+        using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = server.Url, OnWarning = warnings.Add });
+        var reader = registry.CreateJsonDeserializer(BasketJson.Default.Basket);
+
+        Assert.Equal(new("a", 0), Read(reader, 1, """{"Items":[{"OrderId":"a"}]}""")!.Items[0]);
+        Assert.Contains("$.Last.Amount", Assert.Throws<JsonException>(() => Read(reader, 1, """{"Last":{"OrderId":"a"}}""")).Message);
+        Assert.Contains("version 1 of payment", Assert.Single(warnings));
+    }
+
+    [Theory]
+    [InlineData("""{"$ref":"https://example.invalid/payment.json"}""")]
+    [InlineData("""{"$ref":"#payment","definitions":{"p":{"$id":"#payment","properties":{"Amount":{}}}}}""")]
+    [InlineData("""{"$ref":"#/missing"}""")]
+    [InlineData("""{"$ref":"#/$defs/base","properties":{"Amount":{}},"$defs":{"base":{}}}""")]
+    [InlineData("""{"patternProperties":{"^Amount$":{}}}""")]
+    [InlineData("""{"if":{"required":["OrderId"]},"then":{"properties":{"Amount":{}}}}""")]
+    [InlineData("""{"anyOf":[{}],"oneOf":[{"properties":{"Amount":{}}}]}""")]
+    [InlineData("not JSON")]
+    public void Part_of_a_schema_that_is_not_understood_may_declare_any_property(string schema) =>
+        Assert.Null(PresenceCheckBuilder.Build(BasketJson.Default.Payment, true, SchemaShape.Any, SchemaShapeParser.Parse(schema)));
 
     [Fact]
     public async Task Readers_schema_requires_a_property_unless_that_has_a_default_or_is_nullable()
