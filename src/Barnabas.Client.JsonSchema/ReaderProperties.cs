@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
+using Barnabas.Client.Serialization;
 
 namespace Barnabas.Client.JsonSchema;
 
@@ -41,15 +41,11 @@ internal static class ReaderProperties
 
         try
         {
-            return constructor.GetParameters() is not [] || (property.Get!(constructor.Invoke(null)) is { } value && !IsZero(value));
+            return constructor.GetParameters() is not [] || JsonInitializers.HasValue(property, constructor.Invoke(null));
         }
         catch (Exception error) when (error is not OutOfMemoryException)
         {
             return true;
         }
     }
-
-    private static bool IsZero(object value) =>
-        value.GetType() is { IsValueType: true, TypeHandle: var handle }
-        && value.Equals(RuntimeHelpers.Box(ref (new byte[RuntimeHelpers.SizeOf(handle)])[0], handle));
 }

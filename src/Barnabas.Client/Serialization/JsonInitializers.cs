@@ -1,53 +1,104 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Setter = System.Action<object, object?>;
 
 namespace Barnabas.Client.Serialization;
 
 /// <summary>
 /// Keeps the initial value of an <c>init</c> property that a JSON object lacks. Generated code assigns every such property in an object
-/// initializer, and so replaces that value with zero or null. It also preserves the members that this class invokes. Thread-safe,
-/// because reads are synchronous and each thread has its own state.
+/// initializer, and so replaces that value with zero or null. This class collects the values, and then runs the constructor and the setters
+/// in the order of the generated code, which also preserves those members from trimming. Thread-safe, because reads are synchronous and
+/// each thread has its own state.
 /// </summary>
 internal static class JsonInitializers
 {
-    private const string AlreadyGenerated = "The generated code has created a property of the same type.";
+    private static readonly object Absent = new();
 
-    /// <summary>The detached properties that were read for the objects that are not complete yet.</summary>
+    /// <summary>The objects that are being read, with the innermost one last. Their constructors have not run yet.</summary>
     [ThreadStatic]
-    private static List<(object Target, int Index)>? _present;
+    private static List<Draft>? _drafts;
 
     /// <summary>Returns a scope that releases the incomplete objects of a read that fails.</summary>
-    public static ReadScope BeginRead() => new(_present?.Count ?? 0);
+    public static ReadScope BeginRead() => new(_drafts?.Count ?? 0);
 
     /// <summary>Modifies metadata that is used only for reading.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The generated code calls a constructor of the type.")]
     public static void Preserve(JsonTypeInfo type)
     {
-        if (type.Kind != JsonTypeInfoKind.Object)
+        // The parameters of generated metadata are those of the constructor, followed by the members of the object initializer.
+        var bound = type.Properties.Where(each => each.AssociatedParameter is not null).OrderBy(each => each.AssociatedParameter!.Position);
+        var parameters = bound.Select(each => each.AssociatedParameter!).ToArray();
+        var count = parameters.Count(each => !each.IsMemberInitializer);
+        if (
+            bound.Skip(count).All(each => each.IsRequired || IsOmittedIfZero(each))
+            || type.ConstructorAttributeProvider is not ConstructorInfo constructor
+            || constructor.GetParameters().Length != count
+        )
         {
             return;
         }
 
-        // A getter with a body may compute a fallback from other properties, which is no initial value.
-        var optional = type
-            .Properties.Where(each =>
-                each is { AssociatedParameter.IsMemberInitializer: true, AttributeProvider: PropertyInfo, IsRequired: false }
-                && !IsOmittedIfZero(each)
-                && ((PropertyInfo)each.AttributeProvider).GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
-            )
-            .ToList();
-        if (optional is not [] && type.ConstructorAttributeProvider is ConstructorInfo constructor && !type.Properties.Any(HasSetterBody))
+        var construct = MethodInvoker.Create(constructor);
+        var initializers = bound.Skip(count).Select(CreateInitializer).ToArray();
+        var defaults = Array.ConvertAll(parameters, each => each.IsMemberInitializer ? Absent : each.DefaultValue);
+        foreach (var property in type.Properties)
         {
-            RestoreAfterConstruction(type, constructor, optional);
+            Defer(property, Array.IndexOf(parameters, property.AssociatedParameter), count);
+        }
+
+        var (before, after) = (type.OnDeserializing, type.OnDeserialized);
+        type.PreferredPropertyObjectCreationHandling = JsonObjectCreationHandling.Replace;
+        type.CreateObject = () =>
+        {
+            var target = RuntimeHelpers.GetUninitializedObject(type.Type);
+            (_drafts ??= []).Add(new(target, [.. defaults]));
+            return target;
+        };
+        type.OnDeserializing = target => (FindDraft(target) is null ? before : null)?.Invoke(target);
+        type.OnDeserialized = target =>
+        {
+            if (FindDraft(target) is { } draft)
+            {
+                _drafts!.Remove(draft);
+                construct.Invoke(target, draft.Arguments.AsSpan(0, count));
+                for (var i = 0; i < initializers.Length; i++)
+                {
+                    initializers[i](target, draft.Arguments[count + i]);
+                }
+
+                before?.Invoke(target);
+                draft.Assignments?.ForEach(each => each.Set(target, each.Value));
+            }
+
+            after?.Invoke(target);
+        };
+    }
+
+    /// <summary>Whether a property is neither zero nor null. A getter may throw while it has no value.</summary>
+    public static bool HasValue(JsonPropertyInfo property, object target)
+    {
+        try
+        {
+            return property.Get?.Invoke(target) is { } value
+                && !(
+                    value.GetType() is { IsValueType: true, TypeHandle: var handle }
+                    && value.Equals(RuntimeHelpers.Box(ref (new byte[RuntimeHelpers.SizeOf(handle)])[0], handle))
+                );
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            return false;
         }
     }
 
     // For such a property, absence is how the same metadata writes zero or null.
     private static bool IsOmittedIfZero(JsonPropertyInfo property) =>
         (
-            ((PropertyInfo)property.AttributeProvider!).GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
+            (property.AttributeProvider as MemberInfo)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
             ?? property.Options.DefaultIgnoreCondition
         ) switch
         {
@@ -56,98 +107,105 @@ internal static class JsonInitializers
             _ => false,
         };
 
-    // Restoring changes the order of the assignments, and first assigns zero or null. Only an accessor with a body can notice that.
-    private static bool HasSetterBody(JsonPropertyInfo property) =>
-        property.AttributeProvider is PropertyInfo { SetMethod: { } set } && !set.IsDefined(typeof(CompilerGeneratedAttribute));
-
-    private static Action<object, object?> CreateSetter(JsonPropertyInfo property)
+    // Without an initial value, a setter with a body still receives zero or null, because it may replace that with a default.
+    private static Setter CreateInitializer(JsonPropertyInfo property)
     {
-        var invoker = MethodInvoker.Create(((PropertyInfo)property.AttributeProvider!).SetMethod!);
-        return (target, value) => invoker.Invoke(target, value);
-    }
-
-    // If the JSON object lacks a property, a second object supplies its initial value, which may depend on the constructor's arguments.
-    private static void RestoreAfterConstruction(JsonTypeInfo type, ConstructorInfo constructor, List<JsonPropertyInfo> optional)
-    {
-        var parameters = type
-            .Properties.Where(each => each.AssociatedParameter is { IsMemberInitializer: false })
-            .OrderBy(each => each.AssociatedParameter!.Position)
-            .Select(each => each.Get)
-            .ToArray();
-        var members = optional.ConvertAll(each => (Source: (PropertyInfo)each.AttributeProvider!, Set: CreateSetter(each)));
-        foreach (var (index, property) in optional.Index())
+        var method = (property.AttributeProvider as PropertyInfo)?.SetMethod;
+        var invoker = method is null ? null : MethodInvoker.Create(method);
+        var set = invoker is null ? property.Set : (target, value) => invoker.Invoke(target, value);
+        var isOptional = property is { Set: not null, IsRequired: false };
+        var (isOmittedIfZero, hasBody) = (IsOmittedIfZero(property), method?.IsDefined(typeof(CompilerGeneratedAttribute)) == false);
+        return (target, value) =>
         {
-            Detach(type, property, (target, value) =>
+            if (value != Absent || (isOptional && (isOmittedIfZero || (hasBody && !HasValue(property, target)))))
             {
-                members[index].Set(target, value);
-                (_present ??= []).Add((target, index));
-            });
-        }
-
-        var next = type.OnDeserialized;
-        type.OnDeserialized = target =>
-        {
-            Span<bool> isPresent = stackalloc bool[members.Count];
-            TakePresent(target, isPresent);
-            if (isPresent.Contains(false) && TryConstruct(constructor, parameters, target) is { } initial)
-            {
-                for (var i = 0; i < members.Count; i++)
-                {
-                    if (!isPresent[i])
-                    {
-                        members[i].Set(target, members[i].Source.GetValue(initial));
-                    }
-                }
+                set?.Invoke(target, value == Absent ? null : value);
             }
-
-            next?.Invoke(target);
         };
     }
 
-    private static void TakePresent(object target, Span<bool> isPresent)
+    /// <summary>Stores the values of a property in the draft. An existing object, which the serializer populates, has no draft.</summary>
+    /// <param name="property">The property.</param>
+    /// <param name="position">The position of the property's parameter, or -1.</param>
+    /// <param name="count">The number of the constructor's parameters.</param>
+    private static void Defer(JsonPropertyInfo property, int position, int count)
     {
-        isPresent.Clear();
-        for (var i = (_present?.Count ?? 0) - 1; i >= 0; i--)
+        var (get, set) = (property.Get, property.Set);
+        if (set is null && (get is null || position < 0 || position >= count))
         {
-            if (ReferenceEquals(_present![i].Target, target))
+            return; // The serializer does not read the property.
+        }
+
+        if (property.IsExtensionData && get is not null)
+        {
+            // The serializer fetches the dictionary for each entry. The constructor may create another one, with its own comparer.
+            var replace = set!;
+            property.Get = target => FindDraft(target) is { } draft ? draft.ExtensionData : get(target);
+            set = (target, value) =>
+                (TryCopy<JsonElement>(value, get(target)) || TryCopy<object>(value, get(target)) ? null : replace)?.Invoke(target, value);
+        }
+
+        property.Set = (target, value) =>
+        {
+            if (FindDraft(target) is not { } draft)
             {
-                isPresent[_present[i].Index] = true;
-                _present.RemoveAt(i);
+                set?.Invoke(target, value);
+            }
+            else if (position >= 0)
+            {
+                draft.Arguments[position] = value;
+            }
+            else
+            {
+                (draft.Assignments ??= []).Add((set!, value));
+                draft.ExtensionData = property.IsExtensionData ? value : draft.ExtensionData;
+            }
+        };
+    }
+
+    private static bool TryCopy<TValue>(object? source, object? destination)
+    {
+        if (source is not IDictionary<string, TValue> entries || destination is not IDictionary<string, TValue> existing)
+        {
+            return false;
+        }
+
+        foreach (var (key, value) in entries)
+        {
+            existing[key] = value;
+        }
+
+        return true;
+    }
+
+    private static Draft? FindDraft(object target)
+    {
+        for (var i = (_drafts?.Count ?? 0) - 1; i >= 0; i--)
+        {
+            if (_drafts![i].Target == target)
+            {
+                return _drafts[i];
             }
         }
-    }
 
-    // The original arguments are not available, and a constructor that decodes or hides one may reject the value of its property.
-    private static object? TryConstruct(ConstructorInfo constructor, Func<object, object?>?[] parameters, object target)
-    {
-        try
-        {
-            return constructor.Invoke(Array.ConvertAll(parameters, get => get?.Invoke(target)));
-        }
-        catch (TargetInvocationException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>Moves a property's name to a copy that is set after the construction. The initializer still needs the original.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = AlreadyGenerated)]
-    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = AlreadyGenerated)]
-    private static void Detach(JsonTypeInfo type, JsonPropertyInfo property, Action<object, object?> set)
-    {
-        // Adding a property binds it to the parameter with its name, so the copy gets the name only afterwards.
-        var copy = type.CreateJsonPropertyInfo(property.PropertyType, $"\0{property.Name}");
-        copy.Get = property.Get;
-        copy.Set = property.Set is null ? null : set;
-        copy.CustomConverter = property.CustomConverter;
-        copy.NumberHandling = property.NumberHandling;
-        copy.IsSetNullable = property.IsSetNullable;
-        type.Properties.Add(copy);
-        (copy.Name, property.Name) = (property.Name, copy.Name);
+        return null;
     }
 
     internal readonly ref struct ReadScope(int start)
     {
-        public void Dispose() => _present?.RemoveRange(start, _present.Count - start);
+        public void Dispose() => _drafts?.RemoveRange(start, _drafts.Count - start);
+    }
+
+    /// <summary>The values that were read for one object. Owned by the reading thread.</summary>
+    private sealed class Draft(object target, object?[] arguments)
+    {
+        public object Target => target;
+
+        public object?[] Arguments => arguments;
+
+        /// <summary>The values of the properties that have no parameter, in the order of the JSON object.</summary>
+        public List<(Setter Set, object? Value)>? Assignments { get; set; }
+
+        public object? ExtensionData { get; set; }
     }
 }

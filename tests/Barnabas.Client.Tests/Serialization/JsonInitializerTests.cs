@@ -49,6 +49,55 @@ public sealed partial class JsonInitializerTests
         Assert.Equal(20, Serdes.Json(Context.Default.Taxed).Deserialize("""{"Net":10,"Rate":2}"""u8, false)!.Gross);
 
     [Fact]
+    public void Type_with_accessor_bodies_keeps_its_initial_values()
+    {
+        var serde = Serdes.Json(Context.Default.Trimmed);
+
+        var (first, second) = (serde.Deserialize("""{"Id":" a "}"""u8, false)!, serde.Deserialize("""{"Quantity":0}"""u8, false)!);
+
+        Assert.Equal(("a", 1, "EUR"), (first.Id, first.Quantity, first.Currency));
+        Assert.Equal(("none", 0), (second.Id, second.Quantity));
+        Assert.Equal(10, Serdes.Json(Context.Default.Taxed).Deserialize("""{"Net":10}"""u8, false)!.Gross);
+    }
+
+    [Fact]
+    public void Setter_still_supplies_the_value_of_an_absent_property_without_an_initializer() =>
+        Assert.Empty(Serdes.Json(Context.Default.Trimmed).Deserialize("""{"Id":"a"}"""u8, false)!.Tags);
+
+    [Fact]
+    public void Constructor_runs_once_with_the_values_of_the_record()
+    {
+        var before = Encoded.Constructions;
+
+        var value = Serdes.Json(Context.Default.Encoded).Deserialize("""{"Token":"aGVsbG8="}"""u8, false)!;
+
+        Assert.Equal(("hello", "text", 1), (value.Token, value.Kind, Encoded.Constructions - before));
+    }
+
+    [Theory, InlineData(JsonObjectCreationHandling.Replace), InlineData(JsonObjectCreationHandling.Populate)]
+    public void Callbacks_setters_and_extension_data_see_a_constructed_object(JsonObjectCreationHandling handling)
+    {
+        var serde = Serdes.Json(new Context(new() { PreferredObjectCreationHandling = handling }).Observed);
+
+        var value = serde.Deserialize("""{"B":2,"x":1,"Log":["no"],"A":1,"y":2,"Id":"i"}"""u8, false)!;
+
+        Assert.Equal(["before i 7", "B", "A", "after"], value.Log);
+        Assert.Equal((1, 2, 3L), (value.Rest["X"].GetInt32(), value.Rest["Y"].GetInt32(), value.Limit));
+    }
+
+    [Fact]
+    public void Strict_options_still_apply_and_a_failed_read_does_not_affect_the_next()
+    {
+        var strict = new Context(new() { RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true });
+        var serde = Serdes.Json(strict.Positional);
+
+        Assert.Throws<JsonException>(() => serde.Deserialize("""{"Quantity":5}"""u8, false));
+        Assert.Throws<JsonException>(() => serde.Deserialize("""{"Quantity":5,"Item":null}"""u8, false));
+        Assert.Throws<JsonException>(() => serde.Deserialize("""{"Item":"a","Label":null}"""u8, false));
+        Assert.Equal(1, serde.Deserialize("""{"Item":"a"}"""u8, false)!.Quantity);
+    }
+
+    [Fact]
     public void Fallback_of_a_getter_is_not_an_initial_value() =>
         Assert.Equal("Ann", Serdes.Json(Context.Default.Account).Deserialize("""{"Owner":"Ann"}"""u8, false)!.Display);
 
@@ -69,7 +118,7 @@ public sealed partial class JsonInitializerTests
     }
 
     [Fact]
-    public void Constructor_runs_again_only_for_an_absent_property_and_may_then_fail()
+    public void Constructor_that_decodes_its_argument_receives_the_value_that_was_read()
     {
         var serde = Serdes.Json(Context.Default.Encoded);
         var before = Encoded.Constructions;
@@ -106,7 +155,56 @@ public sealed partial class JsonInitializerTests
 
         public string Token { get; }
 
-        public string? Kind { get; init; }
+        public string? Kind { get; init; } = "text";
+    }
+
+    internal sealed record Trimmed
+    {
+        public string Id
+        {
+            get;
+            init => field = value.Trim();
+        } = "none";
+
+        public int Quantity { get; init; } = 1;
+
+        public string Currency
+        {
+            get => field.ToUpperInvariant();
+            init;
+        } = "eur";
+
+        public string[] Tags
+        {
+            get;
+            init => field = value ?? [];
+        } = null!;
+    }
+
+    internal sealed record Observed(string Id, long Limit = 3) : IJsonOnDeserializing, IJsonOnDeserialized
+    {
+        public List<string> Log { get; } = [];
+
+        public int Count { get; init; } = 7;
+
+        public int A
+        {
+            get => Log.IndexOf("A");
+            set => Log.Add("A");
+        }
+
+        public int B
+        {
+            get => Log.IndexOf("B");
+            set => Log.Add("B");
+        }
+
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement> Rest { get; set; } = new(StringComparer.OrdinalIgnoreCase);
+
+        public void OnDeserializing() => Log.Add($"before {Id} {Count}");
+
+        public void OnDeserialized() => Log.Add("after");
     }
 
     internal sealed record Guarded(string Item)
@@ -196,6 +294,8 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
+    [JsonSerializable(typeof(Trimmed))]
+    [JsonSerializable(typeof(Observed))]
     [JsonSerializable(typeof(Account))]
     [JsonSerializable(typeof(Taxed))]
     [JsonSerializable(typeof(Encoded))]
