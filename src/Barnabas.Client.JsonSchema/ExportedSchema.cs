@@ -34,7 +34,10 @@ internal static class ExportedSchema
         return schema.ToJsonString();
     }
 
-    /// <summary>Returns the shape of what a type writes. Its required properties are those that the serializer never omits.</summary>
+    /// <summary>
+    /// Returns the shape of what a type writes. A property is required if the serializer never omits it, and allows no value if the
+    /// serializer always omits it.
+    /// </summary>
     public static SchemaShape DescribeOutput(JsonTypeInfo type)
     {
         try
@@ -64,16 +67,24 @@ internal static class ExportedSchema
         type = Nullable.GetUnderlyingType(type.Type) is { } underlying ? type.Options.GetTypeInfo(underlying) : type;
         if (Transform(context, node) is JsonObject schema && schema["properties"] is JsonObject declared)
         {
-            var written = type.Properties.Where(each => declared.ContainsKey(each.Name) && IsAlwaysWritten(each));
-            schema["required"] = new JsonArray([.. written.Select(each => (JsonNode)each.Name)]);
+            var properties = type.Properties.Where(each => declared.ContainsKey(each.Name)).ToList();
+            schema["required"] = new JsonArray([.. properties.Where(IsAlwaysWritten).Select(each => (JsonNode)each.Name)]);
+            foreach (var property in properties.Where(each => !IsWritten(each)))
+            {
+                declared[property.Name] = false;
+            }
         }
 
         return node;
     }
 
+    private static bool IsWritten(JsonPropertyInfo property) =>
+        property.Get is not null
+        && (property.Set is not null || property.Options is { IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false });
+
     private static bool IsAlwaysWritten(JsonPropertyInfo property) =>
-        property is { Get: not null, ShouldSerialize: null }
-        && (property.Set is not null || property.Options is { IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false })
+        IsWritten(property)
+        && property.ShouldSerialize is null
         && property.Options.DefaultIgnoreCondition switch
         {
             JsonIgnoreCondition.Never => true,

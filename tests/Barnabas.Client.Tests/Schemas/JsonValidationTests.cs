@@ -38,6 +38,12 @@ public sealed record Voucher(Dictionary<int, Payment?> Uses, double Rate, TimeSp
     public int Count { get; init; }
 }
 
+public sealed record Draft(string? OrderId, Payment? Paid, Dictionary<string, Payment>? Parts)
+{
+    public bool IsPaid => Paid is not null;
+}
+
+[JsonSerializable(typeof(Draft))]
 [JsonSerializable(typeof(Tender))]
 [JsonSerializable(typeof(Payment))]
 [JsonSerializable(typeof(Cancellation))]
@@ -150,6 +156,28 @@ public sealed class JsonValidationTests(RegistryBroker broker)
         await registry.CreateJsonSerdeAsync(_subject, ParcelJson.Default.Parcel, schema);
 
         Assert.Contains("$.To.City", Assert.Single(warnings));
+    }
+
+    [Theory]
+    [InlineData("""{"properties":{"orderId":{}}}""", "$.OrderId, which the schema lacks. The schema has orderId")]
+    [InlineData("""{"properties":{"orderId":{}},"additionalProperties":false}""", "The schema has orderId")]
+    [InlineData("""{"properties":{"order_id":{}}}""", "The schema has order_id")]
+    [InlineData("""{"properties":{"OrderId":{"type":"integer"}}}""", "writes $.OrderId as")]
+    [InlineData("""{"properties":{"Paid":{"properties":{"amount":{}}}}}""", "$.Paid.Amount")]
+    [InlineData("""{"properties":{"Parts":{"additionalProperties":{"properties":{"amount":{}}}}}}""", "$.Parts.*.Amount")]
+    [InlineData("""{"properties":{"OrderId":{},"Paid":{},"Parts":{}},"additionalProperties":false}""", null)]
+    [InlineData("""{"anyOf":[{"properties":{"orderId":{}},"required":["Other"]},{"properties":{"OrderId":{}}}]}""", null)]
+    public async Task Difference_in_a_property_that_may_be_omitted_is_a_warning(string schema, string? expected)
+    {
+        List<string> warnings = [];
+        using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, OnWarning = warnings.Add });
+        var json = new PaymentJson(new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull, IgnoreReadOnlyProperties = true });
+        await registry.RegisterAsync(_subject, new(SchemaFormat.Json, schema));
+
+        await registry.CreateJsonSerdeAsync(_subject, json.Draft, Latest);
+
+        Assert.Equal(expected is null ? 0 : 1, warnings.Count);
+        Assert.All(warnings, warning => Assert.Contains(expected!, warning));
     }
 
     [Fact]
