@@ -7,7 +7,10 @@ internal static class ValueCheck
 {
     private const string Unexplained = "";
 
-    /// <summary>Returns the path and the reason of the first violation, or null. It contains no values, which may be secret.</summary>
+    /// <summary>
+    /// Returns the path and the reason of the first violation, or null. It contains only names from the schema, because values and the keys
+    /// of dictionaries may be secret.
+    /// </summary>
     public static string? FindViolation(SchemaShape shape, ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(
@@ -89,11 +92,11 @@ internal static class ValueCheck
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var property = FindProperty(shape.Properties, ref reader, ref next);
-            var name = explains ? reader.GetString() : null;
             reader.Read();
             if (Check(property?.Shape ?? shape.Additional ?? SchemaShape.Any, ref reader, explains) is { } violation)
             {
-                return explains ? $".{name}{(property is null && shape.IsClosed ? " is not in the schema" : violation)}" : Unexplained;
+                var reason = property is null && shape.IsClosed ? " is not in the schema" : violation;
+                return explains ? $".{property?.Name ?? "*"}{reason}" : Unexplained;
             }
 
             required += property?.IsRequired == true ? 1 : 0;

@@ -180,6 +180,22 @@ public sealed class JsonValidationTests(RegistryBroker broker)
         Assert.All(warnings, warning => Assert.Contains(expected!, warning));
     }
 
+    [Theory]
+    [InlineData(
+        """{"properties":{"Parts":{"additionalProperties":{"properties":{"OrderId":{"type":"string"}}}}}}""",
+        "$.Parts.*.OrderId is"
+    )]
+    [InlineData("""{"properties":{"Parts":{"additionalProperties":false}}}""", "$.Parts.* is not in the schema")]
+    public async Task Error_does_not_contain_the_key_of_a_dictionary(string schema, string expected)
+    {
+        var serde = await CreateAsync(PaymentJson.Default.Draft, schema);
+
+        var error = Assert.Throws<JsonException>(() => Serialize(serde, new(null, null, new() { ["ann@example.com"] = new(null!, 1) })));
+
+        Assert.Contains(expected, error.Message);
+        Assert.DoesNotContain("ann@", error.Message);
+    }
+
     [Fact]
     public async Task Value_that_breaks_a_derived_schema_is_one_warning_and_a_selected_schema_rejects_it()
     {
@@ -239,8 +255,8 @@ public sealed class JsonValidationTests(RegistryBroker broker)
     [InlineData("""{"enum":["é",2,null]}""", "\"\\u00e9\"", "3", "not one of")]
     [InlineData("""{"const":2}""", "2.0", "true", "not one of")]
     [InlineData("""{"items":{"required":["a"]}}""", """[{"a":[]},7]""", """[{"a":1},{"b":1}]""", "$[1] lacks the required property a")]
-    [InlineData("""{"properties":{"a":{},"b":{}},"additionalProperties":false}""", """{"b":{},"a":1}""", """{"c":1}""", "$.c is not in")]
-    [InlineData("""{"additionalProperties":{"type":"string"}}""", """{"a":""}""", """{"a":1}""", "$.a is integer")]
+    [InlineData("""{"properties":{"a":{},"b":{}},"additionalProperties":false}""", """{"b":{},"a":1}""", """{"c":1}""", "$.* is not in")]
+    [InlineData("""{"additionalProperties":{"type":"string"}}""", """{"a":""}""", """{"a":1}""", "$.* is integer")]
     [InlineData("""{"type":"object","patternProperties":{"^x":{}},"additionalProperties":false}""", """{"x":1}""", "1", "allows object")]
     [InlineData("""{"type":"array","prefixItems":[{}],"items":false}""", "[1]", "1", "allows array")]
     [InlineData("""{"oneOf":[{"type":"string"},{"type":"array","items":{"$ref":"#"}}]}""", """[[""]]""", "[[1]]", "no branch")]
