@@ -4,7 +4,7 @@ using Label = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Label;
 
 namespace Barnabas.Client.Protobuf;
 
-/// <summary>Compares a generated message with a registered file. The messages of imported files are not compared. Stateless.</summary>
+/// <summary>Compares a generated message with a registered file. The types of imported files are not compared. Stateless.</summary>
 internal static class MessageComparison
 {
     /// <summary>Lists the differences. One is fatal if a reader with the registered file would misread or reject a value.</summary>
@@ -19,39 +19,97 @@ internal static class MessageComparison
                 continue;
             }
 
+            foreach (var text in ListMisplacedFields(message, registered))
+            {
+                yield return (text, true);
+            }
+
             foreach (var field in message.Fields.InFieldNumberOrder())
             {
                 var other = registered.Field.FirstOrDefault(each => each.Number == field.FieldNumber);
-                if (other is not null && other.Name != field.Name && registered.Field.Any(each => each.Name == field.Name))
-                {
-                    yield return ($"Its field {field.FieldNumber} is {other.Name}, and {field.Name} has another number.", true);
-                }
-                else if (Compare(field, other) is { } difference)
+                var typeName = Resolve(file, pair.RegisteredName, other?.TypeName);
+                if (Compare(field, other) is { } difference)
                 {
                     yield return difference;
                 }
 
+                if (
+                    field.FieldType is FieldType.Enum
+                    && typeName is not null
+                    && Compare(field.EnumType, FindEnum(file, typeName)) is { } text
+                )
+                {
+                    yield return (text, true);
+                }
+
                 if (field.FieldType is FieldType.Message or FieldType.Group)
                 {
-                    var nested = (field.MessageType, Resolve(file, pair.RegisteredName, other?.TypeName) ?? field.MessageType.FullName);
+                    var nested = (field.MessageType, typeName ?? field.MessageType.FullName);
                     if (visited.Add(nested))
                     {
                         pending.Push(nested);
                     }
                 }
             }
+        }
+    }
 
-            foreach (var field in registered.Field.Where(each => each.Label == Label.Required))
+    /// <summary>Lists the registered fields that lose a value, or lack one that a reader needs, whatever their types are.</summary>
+    private static IEnumerable<string> ListMisplacedFields(MessageDescriptor message, DescriptorProto registered)
+    {
+        Dictionary<int, FieldDescriptor> firstByOneof = [];
+        foreach (var field in registered.Field)
+        {
+            if (message.FindFieldByName(field.Name) is { } named && named.FieldNumber != field.Number)
             {
-                if (message.FindFieldByNumber(field.Number) is null)
+                yield return $"Its field {field.Number} is {field.Name}, but {named.FullName} has the number {named.FieldNumber}.";
+            }
+            else if (message.FindFieldByNumber(field.Number) is not { } own)
+            {
+                if (field.Label == Label.Required)
                 {
-                    yield return ($"It requires the field {field.Name}, which {message.FullName} lacks.", true);
+                    yield return $"It requires the field {field.Name}, which {message.FullName} lacks.";
+                }
+            }
+            else if (!own.HasPresence && (field.Label == Label.Required || HasOtherDefault(own, field)))
+            {
+                yield return $"Its field {field.Number} is required or has a default, but {own.FullName} omits a zero or empty value.";
+            }
+            else if (field.HasOneofIndex && !firstByOneof.TryAdd(field.OneofIndex, own))
+            {
+                var first = firstByOneof[field.OneofIndex];
+                if (own.ContainingOneof is null || own.ContainingOneof != first.ContainingOneof)
+                {
+                    yield return $"Its fields {first.FieldNumber} and {field.Number} are in a oneof, but {message.FullName} can have both.";
                 }
             }
         }
     }
 
-    /// <summary>Returns the full name of a field's message type, which may be relative to any enclosing scope, or null.</summary>
+    private static bool HasOtherDefault(FieldDescriptor own, FieldDescriptorProto registered) =>
+        registered.DefaultValue != ""
+        && own.FieldType switch
+        {
+            FieldType.String or FieldType.Bytes => true,
+            FieldType.Enum => own.EnumType.FindValueByName(registered.DefaultValue) is { Number: not 0 },
+            _ => registered.DefaultValue is not ("0" or "0.0" or "false"),
+        };
+
+    private static EnumDescriptorProto? FindEnum(FileDescriptorProto file, string fullName)
+    {
+        var dot = fullName.LastIndexOf('.');
+        var scope = fullName[..Math.Max(dot, 0)];
+        var enums = scope == file.Package ? file.EnumType : MessageIndexes.Find(file, scope, [])?.EnumType;
+        return enums?.FirstOrDefault(each => each.Name == fullName[(dot + 1)..]);
+    }
+
+    private static string? Compare(EnumDescriptor own, EnumDescriptorProto? registered) =>
+        registered?.Value.FirstOrDefault(each => own.FindValueByName(each.Name) is { } value && value.Number != each.Number) is { } moved
+            ? $"Its enum value {moved.Number} is {moved.Name}, but {own.FullName}.{moved.Name} has the number "
+                + $"{own.FindValueByName(moved.Name).Number}."
+            : null;
+
+    /// <summary>Returns the full name of a field's message or enum, which may be relative to any enclosing scope, or null.</summary>
     private static string? Resolve(FileDescriptorProto file, string scope, string? typeName)
     {
         if (typeName is null or "" or ['.', ..])
@@ -63,7 +121,7 @@ internal static class MessageComparison
         return Enumerable
             .Range(0, parts.Length + 1)
             .Select(omitted => string.Join('.', parts[..^omitted].Append(typeName)))
-            .FirstOrDefault(name => MessageIndexes.Find(file, name, []) is not null);
+            .FirstOrDefault(name => MessageIndexes.Find(file, name, []) is not null || FindEnum(file, name) is not null);
     }
 
     private static (string Text, bool IsFatal)? Compare(FieldDescriptor field, FieldDescriptorProto? registered)

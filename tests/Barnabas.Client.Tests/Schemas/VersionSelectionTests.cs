@@ -119,6 +119,49 @@ public sealed class VersionSelectionTests(RegistryBroker broker)
         Assert.Contains("Its field 1 ", error.Message);
     }
 
+    [Theory]
+    [InlineData("proto3", "string root = 1;", "Mixin.root has the number 2")]
+    [InlineData("proto3", "string name = 1; string root = 3;", "Mixin.root has the number 2")]
+    [InlineData("proto3", "oneof either { string name = 1; string root = 2; }", "oneof")]
+    [InlineData("proto2", """optional string name = 1 [default = "x"]; optional string root = 2;""", "omits")]
+    [InlineData("proto2", "required string name = 1; optional string root = 2;", "omits")]
+    public async Task Protobuf_serde_rejects_a_version_whose_reader_gets_other_values(string syntax, string fields, string expected)
+    {
+        await RegisterAsync(SchemaFormat.Protobuf, $$"""syntax = "{{syntax}}"; package google.protobuf; message Mixin { {{fields}} }""");
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<Mixin>(_subject, Latest));
+
+        Assert.Contains(expected, error.Message);
+    }
+
+    [Theory]
+    [InlineData("message Field { enum Kind { TYPE_UNKNOWN = 0; TYPE_FLOAT = 1; } Kind kind = 1; }")]
+    [InlineData("enum Other { TYPE_UNKNOWN = 0; TYPE_FLOAT = 1; } message Field { Other kind = 1; }")]
+    public async Task Protobuf_serde_rejects_an_enum_value_with_another_number(string text)
+    {
+        await RegisterAsync(SchemaFormat.Protobuf, $"""syntax = "proto3"; package google.protobuf; {text}""");
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<Field>(_subject, Latest));
+
+        Assert.Contains("TYPE_FLOAT has the number 2", error.Message);
+    }
+
+    [Fact]
+    public async Task Protobuf_serde_accepts_a_renamed_field_and_a_oneof_that_loses_no_value()
+    {
+        await RegisterAsync(
+            SchemaFormat.Protobuf,
+            """
+            syntax = "proto3"; package google.protobuf;
+            message Mixin { optional string title = 1; oneof either { string root = 2; string other = 3; } }
+            message Value { oneof renamed { double number_value = 2; string string_value = 3; } }
+            """
+        );
+
+        await _registry.CreateProtobufSerdeAsync<Mixin>(_subject, Latest);
+        await _registry.CreateProtobufSerdeAsync<Value>(_subject, Latest);
+    }
+
     private Task<int> RegisterAsync(SchemaFormat format, string text) => _registry.RegisterAsync(_subject, new(format, text));
 
     private Task<int> RegisterProtobufAsync(string text) =>
