@@ -103,18 +103,13 @@ internal sealed class Initialization(
             position = await new ReplicationSlot(patient, names).CreateAsync(cancellationToken);
         }
 
-        Dictionary<string, byte[]> entries = new(
-            tables
-                .Select(KnownTables.CreateEntry)
-                .Concat(KnownPartitions.CreateEntries(tables))
-                .Concat(_scope.CreateEntries())
-                .Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? [])
-        )
+        Dictionary<string, byte[]> entries = new(_scope.CreateEntries().Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? []))
         {
             [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
             [SlotKey] = Encoding.ASCII.GetBytes(ownsSlot ? names.Slot : "-"),
             [ServerKey] = Encoding.ASCII.GetBytes(server.SystemId),
         };
+        CatalogCodec.Write(CatalogImage.Empty, CatalogImage.Empty.WithListing(tables, [], []), (key, value) => entries[key] = value!);
         _scope.Names.Store((key, value) => entries[key] = value!);
         return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, entries);
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
@@ -19,14 +18,9 @@ internal sealed class PostgreSqlSession : ISourceSession
     private readonly WalConnection _wal;
     private readonly CaptureSettings _settings;
     private readonly ObjectNames _names;
-    private readonly SourceCheckpoint _checkpoint;
     private readonly LsnPosition _start;
     private readonly CatalogScope _scope;
-    private readonly KnownTables _known;
-    private readonly KnownPartitions _partitions;
-    private readonly KnownLabels _labels;
-    private readonly NewOutboxes _outboxes;
-    private readonly ConcurrentQueue<List<Action<IChangeSink>>> _consequences = new();
+    private readonly CatalogMonitor _monitor;
     private readonly WarningLog _warnings = new();
     private byte[]? _newTimeline;
     private TimeSpan _snapshotWait = Endpoint.LockTimeout;
@@ -43,17 +37,13 @@ internal sealed class PostgreSqlSession : ISourceSession
         _wal = wal;
         _settings = settings;
         _names = names;
-        _checkpoint = checkpoint;
         var start = (LsnPosition)checkpoint.Position;
         _start =
             start.Last?.Publication == names.Publication
                 ? start
                 : new LsnPosition(start.Value, new LastCommit(start.Value, 0, names.Publication));
         _scope = CatalogScope.Create(settings, names, checkpoint.State, _warnings);
-        _known = new KnownTables(checkpoint.State, settings);
-        _partitions = new KnownPartitions(connection, checkpoint.State, settings);
-        _labels = new KnownLabels(connection, checkpoint.State, _scope.Filter);
-        _outboxes = new NewOutboxes(connection, checkpoint.State, settings);
+        _monitor = new CatalogMonitor(connection, _scope, settings);
     }
 
     public string Server => _connection.Endpoint.ToString();
@@ -104,12 +94,10 @@ internal sealed class PostgreSqlSession : ISourceSession
 
         // The capture's own publication has always published through the root.
         PartitionRoots? roots = _settings.Source.Publication is null ? null : new(_connection, _scope, _settings, _names.Slot, _warnings);
-        await (roots?.StartAsync(_checkpoint, sink, cancellationToken) ?? Task.CompletedTask);
-        var relations = new RelationCache(_connection, _scope, _known, roots) { NeedsDefaults = _settings.Output.HasSchemas };
+        await (roots?.StartAsync(cancellationToken) ?? Task.CompletedTask);
+        var relations = new RelationCache(_connection, _scope, roots) { NeedsDefaults = _settings.Output.HasSchemas };
         await RunDecodingAsync(
-            new ChangeStream(_wal, relations, _known, _partitions, _consequences, _scope.Names, sink, _warnings, _start).RunAsync(
-                cancellationToken
-            )
+            new ChangeStream(_wal, relations, _scope.Tracker, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken)
         );
     }
 
@@ -118,23 +106,8 @@ internal sealed class PostgreSqlSession : ISourceSession
     public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken)
     {
         var publication = new Publication(_connection, _settings, _scope);
-        await _partitions.BeginListingAsync(cancellationToken);
-        List<CatalogTable> tables = await publication.UpdateAsync(_warnings.Warn, cancellationToken);
+        List<CatalogTable> tables = await _monitor.ListAsync(publication, _warnings.Warn, cancellationToken);
         Errors = publication.Errors;
-        await _outboxes.VerifyAsync(tables, cancellationToken);
-
-        // The published events of an outbox are history, which a renamed label does not change.
-        List<Action<IChangeSink>> actions =
-        [
-            .. await _partitions.CompareAsync(tables, cancellationToken),
-            .. await _labels.CompareAsync(tables.FindAll(table => !_settings.Output.IsOutbox(table.Name)), cancellationToken),
-        ];
-        if (actions.Count > 0)
-        {
-            _consequences.Enqueue(actions);
-        }
-
-        _known.Report(tables);
         return tables.ConvertAll(table => table.Name);
     }
 

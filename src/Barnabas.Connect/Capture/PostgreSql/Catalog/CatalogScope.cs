@@ -5,12 +5,13 @@ using Barnabas.Connect.Capture.Sources;
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 
 /// <summary>What determines the tables, columns and keys of a capture. Immutable.</summary>
+/// <param name="Tracker">Holds the known catalog.</param>
 /// <param name="Names">Receives each table that is read from the catalog, before the filter is applied to its columns.</param>
 /// <param name="Publication">The name of the publication.</param>
 /// <param name="PrefersPrimaryKey">
 /// False for a capture whose records have the index of the replica identity as their key, even if that index contains the primary key.
 /// </param>
-internal sealed record CatalogScope(KnownNames Names, string Publication, bool PrefersPrimaryKey)
+internal sealed record CatalogScope(CatalogTracker Tracker, KnownNames Names, string Publication, bool PrefersPrimaryKey)
 {
     private const string PrimaryKeysKey = "primary-keys";
 
@@ -23,7 +24,12 @@ internal sealed record CatalogScope(KnownNames Names, string Publication, bool P
         ObjectNames names,
         IReadOnlyDictionary<string, byte[]>? state,
         WarningLog? warnings = null
-    ) => new(new KnownNames(settings.Tables, state, warnings ?? new()), names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
+    )
+    {
+        var tracker = new CatalogTracker(state ?? new Dictionary<string, byte[]>());
+        var known = new KnownNames(settings.Tables, state, tracker.Image, warnings ?? new());
+        return new(tracker, known, names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
+    }
 
     /// <summary>Returns the entries of the state from which <see cref="Create"/> restores this scope.</summary>
     public IEnumerable<KeyValuePair<string, byte[]>> CreateEntries() => PrefersPrimaryKey ? [new(PrimaryKeysKey, [1])] : [];

@@ -48,7 +48,7 @@ internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool 
     public uint Oid { get; init; }
 
     /// <summary>The number of the partition's data file, which TRUNCATE and every rewrite replace.</summary>
-    public string FileNode { get; init; } = "";
+    public uint FileNode { get; init; }
 
     /// <summary>False only if the partition and each level above it were created as partitions, so that it never had other rows.</summary>
     public bool MayBeAttached { get; init; }
@@ -89,7 +89,7 @@ internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Id
     /// <summary>
     /// The OID of the catalog row that puts the table in the publication, or null. It changes if the table leaves and returns.
     /// </summary>
-    public string? Membership { get; init; }
+    public uint? Membership { get; init; }
 
     /// <summary>
     /// The columns of the replica identity's index, or else of the primary key. A deferrable primary key is no key, because two rows

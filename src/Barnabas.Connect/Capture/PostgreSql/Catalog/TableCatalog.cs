@@ -138,6 +138,38 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
         return tables;
     }
 
+    /// <summary>Returns the enum labels that tables publish, also within a domain, an array, a range or a composite type.</summary>
+    public async Task<List<EnumLabel>> ReadLabelsAsync(IEnumerable<CatalogTable> tables, CancellationToken cancellationToken)
+    {
+        // The OIDs below 16384 belong to built-in types.
+        Dictionary<uint, CatalogTable> byOid = tables.ToDictionary(table => table.Oid);
+        List<string[]> columns = await connection.QueryAsync(
+            $"""
+            WITH RECURSIVE used (relation, name, oid) AS (
+                SELECT attrelid, attname, atttypid FROM pg_attribute
+                WHERE attrelid = ANY ({SqlText.OidArray(byOid.Keys)}) AND atttypid >= 16384
+                UNION
+                SELECT relation, name, part.oid FROM used JOIN pg_type t USING (oid), LATERAL (
+                    VALUES (typbasetype), (typelem)
+                    UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid
+                    UNION ALL SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid)) part (oid)
+                WHERE part.oid >= 16384)
+            SELECT relation, name, oid FROM used JOIN pg_type USING (oid) WHERE typtype = 'e'
+            """,
+            cancellationToken
+        );
+        ILookup<uint, uint> users = (
+            from row in columns
+            let table = byOid[ParseOid(row[0])]
+            where !scope.Filter.ExcludesColumn(table.Name, row[1]) || table.Key.Any(part => part.Name == row[1])
+            select (Type: ParseOid(row[2]), table.Oid)
+        ).ToLookup(use => use.Type, use => use.Oid);
+        string types = SqlText.OidArray(users.Select(type => type.Key));
+        string sql = $"SELECT oid, quote_literal(enumlabel), enumtypid FROM pg_enum WHERE enumtypid = ANY ({types})";
+        List<string[]> labels = users.Count == 0 ? [] : await connection.QueryAsync(sql, cancellationToken);
+        return labels.ConvertAll(row => new EnumLabel(ParseOid(row[0]), row[1], users[ParseOid(row[2])]));
+    }
+
     /// <summary>Returns the condition by which the publication filters a table's rows, or the empty string.</summary>
     public async Task<string> GetRowFilterAsync(CatalogTable table, CancellationToken cancellationToken) =>
         connection.Version.Major < 15
@@ -317,7 +349,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t")
             {
                 Oid = ParseOid(row[5]),
-                FileNode = row[6],
+                FileNode = ParseOid(row[6]),
                 MayBeAttached = row[7] == "t",
                 Attachment = row[8],
             }
@@ -335,7 +367,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             CanSelect = row[8] == "t",
             HasRowSecurity = row[9] == "t",
             HasVirtualColumn = row[10] == "t",
-            Membership = row[11] == "" ? null : row[11],
+            Membership = row[11] == "" ? null : ParseOid(row[11]),
             PrimaryKey = GetKey(row[0], 5),
             IdentityKey = GetKey(row[0], 6),
             Columns = [.. columns[row[0]]],

@@ -59,6 +59,10 @@ internal sealed class QueryConnection : IAsyncDisposable
     public async Task<string> QueryValueAsync(string sql, CancellationToken cancellationToken) =>
         await QueryAsync(sql, cancellationToken) is [var row, ..] ? row[0] : "";
 
+    /// <summary>Returns the LSN up to which the server has written its WAL.</summary>
+    public async Task<ulong> GetWalEndAsync(CancellationToken cancellationToken) =>
+        ulong.Parse(await QueryValueAsync("SELECT pg_current_wal_lsn() - '0/0'", cancellationToken), provider: null);
+
     /// <summary>Starts a <c>COPY TO STDOUT</c>. The caller disposes the stream only after it has read all of it.</summary>
     public async Task<Stream> BeginCopyAsync(string sql, CancellationToken cancellationToken)
     {

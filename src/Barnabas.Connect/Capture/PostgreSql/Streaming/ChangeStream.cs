@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.Rows;
@@ -10,9 +9,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 internal sealed class ChangeStream(
     WalConnection wal,
     RelationCache relations,
-    KnownTables known,
-    KnownPartitions partitions,
-    ConcurrentQueue<List<Action<IChangeSink>>> consequences,
+    CatalogTracker catalog,
     KnownNames names,
     IChangeSink sink,
     WarningLog warnings,
@@ -94,7 +91,7 @@ internal sealed class ChangeStream(
                 // The server describes a partition directly before its first change, which it sends with the OID of the table.
                 if (described != 0 && described != oid)
                 {
-                    partitions.Observe(oid, described, _change.TransactionId ?? 0, wal.MessageLsn, sink);
+                    catalog.ObservePartition(new(_change.TransactionId ?? 0, new PartitionId(oid, described)), wal.MessageLsn);
                 }
 
                 return WriteRowAsync(tag, relation, ref reader);
@@ -106,6 +103,7 @@ internal sealed class ChangeStream(
                 _position = new LsnPosition(reader.ReadUInt64(), _commit);
                 _change.LastCommitLsn = _position.Value;
                 _isInTransaction = false;
+                catalog.Flush(sink);
                 names.Store(_setState);
                 return sink.CommitAsync(_position);
             case 'R':
@@ -125,14 +123,7 @@ internal sealed class ChangeStream(
     /// <summary>Reports a position between transactions. A keepalive can precede the start while the server reads older WAL.</summary>
     private ValueTask ReportAsync(ulong lsn)
     {
-        known.Reconcile(sink);
-
-        // The requests and the state that result from one listing are committed together.
-        while (consequences.TryDequeue(out List<Action<IChangeSink>>? actions))
-        {
-            actions.ForEach(action => action(sink));
-        }
-
+        catalog.Flush(sink);
         names.Store(_setState);
         _position = lsn > _position.Value ? new LsnPosition(lsn, _position.Last) : _position;
         return sink.HeartbeatAsync(_position);
@@ -150,7 +141,7 @@ internal sealed class ChangeStream(
         uint oid = _described = await description;
         if (relations.Get(oid) is null)
         {
-            known.MarkIncomplete(oid, sink);
+            catalog.Update(image => image.WithOmittedChanges(oid));
         }
     }
 

@@ -22,14 +22,15 @@ internal sealed class KnownNames
 
     /// <param name="filter">The settings.</param>
     /// <param name="state">The stored state, or null before the first start.</param>
+    /// <param name="image">The stored catalog.</param>
     /// <param name="warnings">Receives a warning for each column that a former name excludes.</param>
-    public KnownNames(TableFilter filter, IReadOnlyDictionary<string, byte[]>? state, WarningLog warnings)
+    public KnownNames(TableFilter filter, IReadOnlyDictionary<string, byte[]>? state, CatalogImage image, WarningLog warnings)
     {
         bool isResumed = state is not null;
         state ??= new Dictionary<string, byte[]>();
         _former = new FormerNames(state, warnings);
         Filter = filter.Following(_former);
-        _newTables = isResumed && filter.HidesColumns ? new NewTables(Filter, state) : null;
+        _newTables = isResumed && filter.HidesColumns ? new NewTables(Filter, image) : null;
         foreach ((string key, byte[] value) in state.Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             (TableName[] tables, (string, string)[] columns) = NamePairs.Parse(value);

@@ -13,19 +13,19 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 internal sealed class NewTables
 {
     private readonly TableFilter _filter;
-    private readonly HashSet<(string Table, string Oid)> _accepted;
-    private readonly HashSet<string> _oids;
+    private readonly HashSet<(TableName Table, uint Oid)> _accepted;
+    private readonly HashSet<uint> _oids;
     private readonly Dictionary<uint, CatalogTable> _origins = [];
 
-    public NewTables(TableFilter filter, IReadOnlyDictionary<string, byte[]> state)
+    public NewTables(TableFilter filter, CatalogImage image)
     {
         _filter = filter;
-        _accepted = [.. KnownTables.ReadAll(state).Select(entry => (entry.Table, entry.Oid))];
+        _accepted = [.. image.Tables.Select(entry => (entry.Key, entry.Value.Oid))];
         _oids = [.. _accepted.Select(entry => entry.Oid)];
     }
 
     /// <summary>Returns true for a table that has not been accepted under its name.</summary>
-    public bool Contains(CatalogTable table) => !table.IsPartition && !_accepted.Contains((SqlText.Quote(table.Name), $"{table.Oid}"));
+    public bool Contains(CatalogTable table) => !table.IsPartition && !_accepted.Contains((table.Name, table.Oid));
 
     /// <summary>Notes the definition of a table that has an exclusion.</summary>
     public void AddOrigin(CatalogTable table) => _origins[table.Oid] = table;
@@ -42,7 +42,7 @@ internal sealed class NewTables
             UncertainExclusion.Compare(_filter, table.Name, previous, columns, isSuperseded: index > 0);
         }
 
-        foreach (CatalogColumn column in _oids.Contains($"{table.Oid}") ? [] : table.Columns.Where(column => column.IsAltered))
+        foreach (CatalogColumn column in _oids.Contains(table.Oid) ? [] : table.Columns.Where(column => column.IsAltered))
         {
             IEnumerable<ColumnRule?> rules = FindRules(table.Name, columns, column.Name).Concat(FindDisplacedRules(table, column));
             if (rules.FirstOrDefault(rule => _filter.Reveals(table.Name, column.Name, rule)) is { } entry)
@@ -52,7 +52,7 @@ internal sealed class NewTables
         }
 
         // An entry that was written for this table may have lost its column.
-        foreach (ColumnRule rule in _oids.Contains($"{table.Oid}") ? [] : _filter.Rules.Where(rule => rule.Mentions(table.Name.Name)))
+        foreach (ColumnRule rule in _oids.Contains(table.Oid) ? [] : _filter.Rules.Where(rule => rule.Mentions(table.Name.Name)))
         {
             List<string> changed =
             [
@@ -66,8 +66,8 @@ internal sealed class NewTables
             }
         }
 
-        _accepted.Add((SqlText.Quote(table.Name), $"{table.Oid}"));
-        _oids.Add($"{table.Oid}");
+        _accepted.Add((table.Name, table.Oid));
+        _oids.Add(table.Oid);
     }
 
     private static bool Names(NamePattern entry, string column) =>

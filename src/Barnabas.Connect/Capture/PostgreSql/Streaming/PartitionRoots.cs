@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
@@ -37,16 +35,13 @@ internal sealed class PartitionRoots(
     private bool IsPastTakeover => FirstLsn >= _validatedLsn;
 
     /// <summary>Stores the position from which the publication is known to be valid. Only earlier changes are in doubt.</summary>
-    public async Task StartAsync(SourceCheckpoint checkpoint, IChangeSink sink, CancellationToken cancellationToken)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        string key = $"validated/{scope.Publication}";
-        if (!checkpoint.State.TryGetValue(key, out byte[]? stored))
+        if (!scope.Tracker.Image.ValidatedLsns.TryGetValue(scope.Publication, out _validatedLsn))
         {
-            stored = Encoding.ASCII.GetBytes(await connection.QueryValueAsync("SELECT pg_current_wal_lsn() - '0/0'", cancellationToken));
-            sink.SetState(key, stored);
+            _validatedLsn = await connection.GetWalEndAsync(cancellationToken);
+            scope.Tracker.Update(image => image with { ValidatedLsns = image.ValidatedLsns.Add(scope.Publication, _validatedLsn) });
         }
-
-        _validatedLsn = ulong.Parse(stored, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Returns the root for the next Relation message, or null if the changes belong to the described table itself.</summary>

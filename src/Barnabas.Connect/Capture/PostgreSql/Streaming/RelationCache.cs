@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 /// The tables of the stream. A Relation message precedes a table's first change and follows each schema change, and describes the table
 /// as it was at that change. Owned by the stream.
 /// </summary>
-internal sealed class RelationCache(QueryConnection connection, CatalogScope scope, KnownTables known, PartitionRoots? roots)
+internal sealed class RelationCache(QueryConnection connection, CatalogScope scope, PartitionRoots? roots)
 {
     private const uint FirstUserOid = 16384;
     private const int VisibilityPollMs = 20;
@@ -217,7 +217,8 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
         // stream, so a key is accepted only if it agrees with the message.
         bool marksMore = isFull || (identity == ReplicaIdentity.Index && scope.PrefersPrimaryKey);
         bool Agrees(string[]? key) => key is { Length: > 0 } && key.All(marked.Contains) && (marksMore || key.Length == marked.Length);
-        string[]? agreed = isFull && current is [] ? current : known.GetKeys(name).Prepend(current).FirstOrDefault(Agrees);
+        IEnumerable<string[]> known = scope.Tracker.Image.Tables.GetValueOrDefault(name)?.Keys.Select(key => key.ToArray()) ?? [];
+        string[]? agreed = isFull && current is [] ? current : known.Prepend(current).FirstOrDefault(Agrees);
         string[] key = agreed ?? (isFull ? [] : marked);
         return new Relation(new TableLayout(name, columns, key, scope.Filter), [.. fields.Select(field => field.IsIdentity)]);
     }

@@ -1,0 +1,117 @@
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
+
+/// <summary>The reaction to a change of the catalog.</summary>
+/// <param name="Table">The table whose topic may differ from its rows.</param>
+/// <param name="Snapshot">The cause of the snapshot to request, or null.</param>
+/// <param name="Warning">The message to log, or null.</param>
+internal sealed record CatalogReaction(TableName Table, SnapshotCause? Snapshot, string? Warning = null);
+
+/// <summary>
+/// Holds the current image, which listings and the stream advance. The stream stores it together with the reactions that led to it, so
+/// that no stored image hides a change whose snapshot was not requested. Thread-safe.
+/// </summary>
+internal sealed class CatalogTracker
+{
+    private readonly Lock _lock = new();
+    private readonly List<CatalogReaction> _reactions = [];
+
+    // The end of the WAL when a listing first lacked a partition. The snapshot of that listing covers the earlier changes.
+    private readonly Dictionary<PartitionId, ulong> _removalLsns = [];
+    private volatile CatalogImage _image;
+    private CatalogImage _stored;
+
+    /// <summary>Starts with the image of a stored state.</summary>
+    public CatalogTracker(IReadOnlyDictionary<string, byte[]> state) => _image = _stored = CatalogCodec.Read(state);
+
+    /// <summary>The current image.</summary>
+    public CatalogImage Image => _image;
+
+    /// <summary>Replaces the image with a function of it.</summary>
+    public void Update(Func<CatalogImage, CatalogImage> change)
+    {
+        lock (_lock)
+        {
+            _image = change(_image);
+        }
+    }
+
+    /// <summary>Notes that a change at an LSN has come from a partition.</summary>
+    public void ObservePartition(StreamedPartition partition, ulong lsn) =>
+        Update(image =>
+            image.Partitions.ContainsKey(partition.Id) || lsn < _removalLsns.GetValueOrDefault(partition.Id)
+                ? image
+                : image with
+                {
+                    Streamed = image.Streamed.Add(partition),
+                }
+        );
+
+    /// <summary>Accepts a listing, unless the stream has omitted changes of a table since the comparison.</summary>
+    /// <param name="before">The image with which the listing was compared.</param>
+    /// <param name="after">The image that resulted from the listing.</param>
+    /// <param name="reactions">The reactions to their differences.</param>
+    /// <param name="removals">The detached partitions, each with an LSN that follows the listing.</param>
+    /// <returns>False if the caller must compare again.</returns>
+    public bool TryAdvance(
+        CatalogImage before,
+        CatalogImage after,
+        List<CatalogReaction> reactions,
+        Dictionary<PartitionId, ulong> removals
+    )
+    {
+        lock (_lock)
+        {
+            if (_image.Tables != before.Tables)
+            {
+                return false;
+            }
+
+            // The stream may have added to the other parts since the comparison.
+            _image = _image with
+            {
+                Tables = after.Tables,
+                PartitionedTables = after.PartitionedTables,
+                Partitions = after.Partitions,
+                Labels = after.Labels,
+                Streamed = _image.Streamed.Except(before.Streamed.Except(after.Streamed)),
+            };
+            _reactions.AddRange(reactions);
+            foreach ((PartitionId id, ulong lsn) in removals)
+            {
+                _removalLsns[id] = lsn;
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Passes on the reactions in order, and the changed entries of the state. Only the stream may call it.</summary>
+    public void Flush(IChangeSink sink)
+    {
+        lock (_lock)
+        {
+            foreach ((TableName table, SnapshotCause? snapshot, string? warning) in _reactions)
+            {
+                if (warning is not null)
+                {
+                    sink.Warn(warning);
+                }
+
+                if (snapshot is { } cause)
+                {
+                    sink.RequestSnapshot(table, cause);
+                }
+            }
+
+            _reactions.Clear();
+            if (!ReferenceEquals(_stored, _image))
+            {
+                CatalogCodec.Write(_stored, _image, sink.SetState);
+                _stored = _image;
+            }
+        }
+    }
+}

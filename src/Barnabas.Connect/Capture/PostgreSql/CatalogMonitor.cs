@@ -1,0 +1,194 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.Sources;
+using Npgsql;
+using static Barnabas.Connect.Capture.PostgreSql.Catalog.CatalogChangeKind;
+
+namespace Barnabas.Connect.Capture.PostgreSql;
+
+/// <summary>Compares each listing with the known catalog, and reacts to the changes. Owned by the calls that list tables.</summary>
+internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope scope, CaptureSettings settings)
+{
+    private readonly HashSet<(uint Oid, uint? Membership)> _members =
+    [
+        .. scope.Tracker.Image.Tables.Values.Select(table => (table.Oid, table.Membership)),
+    ];
+
+    /// <summary>Lists the captured tables, and passes the new image and the reactions to the tracker.</summary>
+    /// <exception cref="ConnectException">An outbox may have had events outside the publication.</exception>
+    public async Task<List<CatalogTable>> ListAsync(Publication publication, Action<string> warn, CancellationToken cancellationToken)
+    {
+        List<StreamedPartition> visible = await FindVisibleAsync(cancellationToken);
+        List<CatalogTable> tables = await publication.UpdateAsync(warn, cancellationToken);
+
+        // The published events of an outbox are history, which a renamed label does not change.
+        List<EnumLabel> labels = await new TableCatalog(connection, scope).ReadLabelsAsync(
+            tables.Where(table => !settings.Output.IsOutbox(table.Name)),
+            cancellationToken
+        );
+
+        // The stream can mark each table only once between two listings, which limits the attempts.
+        while (!await TryAdvanceAsync(tables, labels, visible, cancellationToken)) { }
+
+        _members.UnionWith(tables.Select(table => (table.Oid, table.Membership)));
+        return tables;
+    }
+
+    private async Task<bool> TryAdvanceAsync(
+        List<CatalogTable> tables,
+        List<EnumLabel> labels,
+        List<StreamedPartition> visible,
+        CancellationToken cancellationToken
+    )
+    {
+        CatalogImage before = scope.Tracker.Image;
+        CatalogImage after = before.WithListing(tables, labels, visible);
+        HashSet<CatalogChange> changes = [.. CatalogDelta.Compare(before, after)];
+        List<CatalogChange> detached = [.. changes.Where(change => change.Kind == Detached)];
+        ulong lsn = detached.Count == 0 ? 0 : await connection.GetWalEndAsync(cancellationToken);
+        HashSet<uint> relabeled =
+        [
+            .. labels.Where(label => changes.Contains(new(LabelRenamed, label.Oid))).SelectMany(label => label.Tables),
+        ];
+
+        List<CatalogReaction> reactions = [];
+        foreach (CatalogTable table in tables)
+        {
+            bool Has(CatalogChangeKind kind) => changes.Contains(new(kind, table.Oid));
+            if (!_members.Contains((table.Oid, table.Membership)) && settings.Output.IsOutbox(table.Name))
+            {
+                await VerifyOutboxAsync(table, cancellationToken);
+            }
+
+            // The pipeline reads a new name anyway. Under snapshot=never, the request warns about the rows that precede its publication.
+            if (Has(Replaced) || (!settings.TakesSnapshots && (Has(Added) || Has(Renamed))))
+            {
+                reactions.Add(new(table.Name, SnapshotCause.TableReplaced));
+            }
+            else if (Has(Interrupted))
+            {
+                reactions.Add(new(table.Name, SnapshotCause.RowsChanged));
+            }
+
+            // All partitions of a table that the previous listing lacked appear attached, but that table is read anyway.
+            if (
+                before.PartitionedTables.Contains(table.Oid)
+                && await ReactToPartitionsAsync(table, changes, detached.Exists(change => change.Oid == table.Oid), cancellationToken)
+                    is { } reaction
+            )
+            {
+                reactions.Add(reaction);
+            }
+
+            if (relabeled.Contains(table.Oid))
+            {
+                reactions.Add(Request(table, SnapshotCause.RowsChanged, $"An enum value of {table.Name} was renamed"));
+            }
+        }
+
+        return scope.Tracker.TryAdvance(
+            before,
+            after,
+            reactions,
+            detached.ToDictionary(change => new PartitionId(change.Oid, change.Partition), _ => lsn)
+        );
+    }
+
+    private static CatalogReaction Request(CatalogTable table, SnapshotCause cause, string problem) =>
+        new(table.Name, cause, $"{problem}, which PostgreSQL does not publish.");
+
+    private async Task<CatalogReaction?> ReactToPartitionsAsync(
+        CatalogTable table,
+        HashSet<CatalogChange> changes,
+        bool hasDetached,
+        CancellationToken cancellationToken
+    )
+    {
+        bool Has(CatalogChangeKind kind, Partition partition) => changes.Contains(new(kind, table.Oid, partition.Oid));
+        foreach (
+            Partition partition in table.Partitions.Where(item => item.MayBeAttached && (Has(Attached, item) || Has(Reattached, item)))
+        )
+        {
+            if (await MayHaveHadRowsAsync(partition, Has(Reattached, partition), cancellationToken))
+            {
+                return Request(
+                    table,
+                    SnapshotCause.RowsChanged,
+                    $"Partition {partition.Name} was attached to {table.Name} and may have had rows"
+                );
+            }
+        }
+
+        if (hasDetached || table.Partitions.Any(partition => Has(Reattached, partition) && Has(Rewritten, partition)))
+        {
+            return Request(table, SnapshotCause.RowsRemoved, $"A partition of {table.Name} was dropped or detached");
+        }
+
+        // VACUUM FULL and a truncation of the whole table look the same, and need no snapshot.
+        return table.Partitions.FirstOrDefault(partition => Has(Rewritten, partition)) is { } rewritten
+            ? new CatalogReaction(
+                table.Name,
+                null,
+                $"Partition {rewritten.Name} was truncated or rewritten. PostgreSQL publishes only a truncation of the whole table. "
+                    + $"If the partition was truncated separately, run: barnabas capture snapshot {settings.Name} {table.Name}"
+            )
+            : null;
+    }
+
+    /// <summary>Tools such as pg_partman routinely attach empty tables, which need no snapshot.</summary>
+    private async Task<bool> MayHaveHadRowsAsync(Partition partition, bool isReattached, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // VACUUM empties the file of a partition whose rows were deleted while it was detached.
+            string deleted = isReattached ? $"pg_stat_get_tuples_deleted({partition.Oid})" : "0";
+            return await connection.QueryValueAsync($"SELECT pg_relation_size({partition.Oid}) + {deleted}", cancellationToken) != "0";
+        }
+        catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.LockNotAvailable))
+        {
+            // The stream must not depend on a lock, and a needless snapshot is harmless.
+            return true;
+        }
+    }
+
+    /// <summary>Returns the partitions whose transactions a later listing sees. A commit is streamed before it is visible.</summary>
+    private async Task<List<StreamedPartition>> FindVisibleAsync(CancellationToken cancellationToken)
+    {
+        ILookup<string, StreamedPartition> streamed = scope.Tracker.Image.Streamed.ToLookup(partition => $"{partition.TransactionId}");
+        string ids = string.Join(", ", streamed.Select(group => SqlText.Literal(group.Key)));
+        string sql = $"""
+            SELECT id FROM unnest(ARRAY[{ids}]::xid[]) id, pg_current_snapshot() s
+            WHERE age(id) > age(pg_snapshot_xmax(s)::xid) AND NOT EXISTS (SELECT FROM pg_snapshot_xip(s) running WHERE running::xid = id)
+            """;
+        return streamed.Count == 0 ? [] : [.. (await connection.QueryAsync(sql, cancellationToken)).SelectMany(row => streamed[row[0]])];
+    }
+
+    /// <summary>Requires that an outbox has been published since its creation, or has never had a row.</summary>
+    private async Task VerifyOutboxAsync(CatalogTable table, CancellationToken cancellationToken)
+    {
+        string member = $"m WHERE m.oid = {table.Membership}";
+        string bySchema =
+            connection.Version.Major < 15
+                ? "false"
+                : $"EXISTS (SELECT FROM pg_publication_namespace {member} AND age(created.xmin) BETWEEN 0 AND age(m.xmin))";
+
+        // A system column is as old as its table. Only a rewrite, or a VACUUM, which sets reltuples, can empty a table's file.
+        string sql = $"""
+            SELECT EXISTS (SELECT FROM pg_publication {member}) OR {bySchema}
+                OR EXISTS (SELECT FROM pg_publication_rel {member} AND m.xmin = created.xmin)
+                OR NOT EXISTS (SELECT FROM pg_class
+                    WHERE oid = ANY ({SqlText.OidArray(table.Partitions.Select(partition => partition.Oid).Append(table.Oid))})
+                        AND relkind = 'r' AND (relfilenode <> oid OR reltuples >= 0 OR pg_relation_size(oid) > 0))
+            FROM pg_attribute created WHERE attrelid = {table.Oid} AND attnum = -1
+            """;
+        if (await connection.QueryValueAsync(sql, cancellationToken) != "t")
+        {
+            settings.AcceptedRisks.Require(
+                $"outbox-{table.Oid}-{table.Membership}",
+                $"The outbox {table.Name} has joined the publication, and may have had events before that. PostgreSQL does not stream "
+                    + "them, and a snapshot finds only those whose rows still exist. Let the application repeat the others."
+            );
+        }
+    }
+}
