@@ -2,7 +2,6 @@ using System.Text;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
-using Barnabas.Connect.Capture.PostgreSql.Streaming;
 using Barnabas.Connect.Capture.Sources;
 using Npgsql.Replication;
 
@@ -103,14 +102,20 @@ internal sealed class Initialization(
             position = await new ReplicationSlot(patient, names).CreateAsync(cancellationToken);
         }
 
-        Dictionary<string, byte[]> entries = new(_scope.CreateEntries().Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? []))
+        // A reset keeps only the names, which exclusions follow.
+        CatalogImage image = new CatalogImage { Names = _scope.Tracker.Image.Names }.WithListing(tables, [], []);
+        Dictionary<string, byte[]> entries = new(
+            _scope
+                .CreateEntries()
+                .Concat(state?.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal)) ?? [])
+        )
         {
             [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
             [SlotKey] = Encoding.ASCII.GetBytes(ownsSlot ? names.Slot : "-"),
             [ServerKey] = Encoding.ASCII.GetBytes(server.SystemId),
         };
-        CatalogCodec.Write(CatalogImage.Empty, CatalogImage.Empty.WithListing(tables, [], []), (key, value) => entries[key] = value!);
-        _scope.Names.Store((key, value) => entries[key] = value!);
+        CatalogCodec.Write(CatalogImage.Empty, image, (key, value) => entries[key] = value!);
+        _scope.Tracker.FormerNames.Store((key, value) => entries[key] = value!);
         return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, entries);
     }
 

@@ -96,9 +96,7 @@ internal sealed class PostgreSqlSession : ISourceSession
         PartitionRoots? roots = _settings.Source.Publication is null ? null : new(_connection, _scope, _settings, _names.Slot, _warnings);
         await (roots?.StartAsync(cancellationToken) ?? Task.CompletedTask);
         var relations = new RelationCache(_connection, _scope, roots) { NeedsDefaults = _settings.Output.HasSchemas };
-        await RunDecodingAsync(
-            new ChangeStream(_wal, relations, _scope.Tracker, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken)
-        );
+        await RunDecodingAsync(new ChangeStream(_wal, relations, _scope.Tracker, sink, _warnings, _start).RunAsync(cancellationToken));
     }
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 using Entry = (string Key, byte[] Value);
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
@@ -25,6 +26,9 @@ internal static class CatalogCodec
 
     // OID: the literal.
     private const string LabelPrefix = "enum-label/";
+
+    // OID: the history as NamePairs, whose pairs are a column's number and name.
+    private const string NamesPrefix = "names/";
 
     // PUBLICATION: the LSN as a decimal number.
     private const string ValidatedPrefix = "validated/";
@@ -59,6 +63,7 @@ internal static class CatalogCodec
                 select new StreamedPartition(long.Parse(parts[0], provider: null), ParsePartition(parts[2])),
             ],
             Labels = Select(LabelPrefix).ToImmutableDictionary(entry => ParseOid(entry.Key), entry => Decode(entry.Value)),
+            Names = Select(NamesPrefix).ToImmutableDictionary(entry => ParseOid(entry.Key), entry => ParseHistory(entry.Value)),
             ValidatedLsns = Select(ValidatedPrefix)
                 .ToImmutableDictionary(entry => entry.Key, entry => ulong.Parse(entry.Value, provider: null)),
         };
@@ -95,6 +100,7 @@ internal static class CatalogCodec
             [Encode($"{StreamedPrefix}{item.TransactionId}/{GetKey(item.Id)}", GetKey(item.Id))]
         );
         WritePart(before.Labels, after.Labels, label => [Encode(LabelPrefix + label.Key, label.Value)]);
+        WritePart(before.Names, after.Names, names => [(NamesPrefix + names.Key, EncodeHistory(names.Value))]);
         WritePart(before.ValidatedLsns, after.ValidatedLsns, lsn => [Encode(ValidatedPrefix + lsn.Key, $"{lsn.Value}")]);
     }
 
@@ -116,6 +122,15 @@ internal static class CatalogCodec
     {
         Entry entry = Encode(key, $"{version.FileNode}");
         return version.Attachment is null ? [entry] : [entry, Encode(AttachmentPrefix + key, version.Attachment)];
+    }
+
+    private static byte[] EncodeHistory(NameHistory history) =>
+        NamePairs.Serialize([.. history.Tables], [.. history.Columns.Select(column => ($"{column.Number}", column.Name))]);
+
+    private static NameHistory ParseHistory(byte[] value)
+    {
+        (TableName[] tables, (string Number, string Name)[] columns) = NamePairs.Parse(value);
+        return new NameHistory([.. tables], [.. columns.Select(column => (int.Parse(column.Number, provider: null), column.Name))]);
     }
 
     private static TableBinding ParseBinding(string value, string formerKeys)

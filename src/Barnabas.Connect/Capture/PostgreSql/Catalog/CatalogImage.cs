@@ -30,6 +30,15 @@ internal readonly record struct PartitionVersion(uint FileNode, string? Attachme
 /// <summary>A partition that no listing had shown when a transaction delivered rows from it.</summary>
 internal readonly record struct StreamedPartition(long TransactionId, PartitionId Id);
 
+/// <summary>Every name that a table and its columns have had, oldest first. A partition has the names of its tables. Immutable.</summary>
+/// <param name="Tables">The names of the table.</param>
+/// <param name="Columns">The names of its columns, each with the number that a rename keeps.</param>
+internal sealed record NameHistory(ImmutableArray<TableName> Tables, ImmutableArray<(int Number, string Name)> Columns)
+{
+    /// <summary>The latest name of each column.</summary>
+    public List<string> LatestColumns => [.. Columns.GroupBy(column => column.Number).Select(names => names.Last().Name)];
+}
+
 /// <summary>A label of an enum type. Immutable.</summary>
 /// <param name="Oid">The label, which a rename keeps.</param>
 /// <param name="Literal">Its text in quotes, which keep an empty label from becoming an empty entry of the state.</param>
@@ -61,6 +70,9 @@ internal sealed record CatalogImage
 
     /// <summary>The <see cref="EnumLabel.Literal"/> of each label of the last listing.</summary>
     public ImmutableDictionary<uint, string> Labels { get; init; } = [];
+
+    /// <summary>The names of each table and partition that has had a hidden column. A reset keeps them.</summary>
+    public ImmutableDictionary<uint, NameHistory> Names { get; init; } = [];
 
     /// <summary>For each of the user's publications, the LSN from which it is known to publish partitions through their root.</summary>
     public ImmutableDictionary<string, ulong> ValidatedLsns { get; init; } = [];
@@ -100,6 +112,15 @@ internal sealed record CatalogImage
                 select KeyValuePair.Create(entry.Key, entry.Value with { Membership = null })
             ),
         };
+
+    /// <summary>Returns the image whose history of a table includes a name and some columns.</summary>
+    public CatalogImage WithNames(uint oid, TableName name, IEnumerable<CatalogColumn> columns)
+    {
+        NameHistory old = Names.GetValueOrDefault(oid) ?? new([], []);
+        NameHistory history = new([.. old.Tables.Union([name])], [.. old.Columns.Union(columns.Select(item => (item.Number, item.Name)))]);
+        bool hasGrown = history.Tables.Length > old.Tables.Length || history.Columns.Length > old.Columns.Length;
+        return hasGrown ? this with { Names = Names.SetItem(oid, history) } : this;
+    }
 
     private TableBinding Bind(CatalogTable table)
     {

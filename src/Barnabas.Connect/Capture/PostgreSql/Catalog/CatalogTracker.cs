@@ -15,16 +15,28 @@ internal sealed record CatalogReaction(TableName Table, SnapshotCause? Snapshot,
 /// </summary>
 internal sealed class CatalogTracker
 {
-    private readonly Lock _lock = new();
     private readonly List<CatalogReaction> _reactions = [];
 
     // The end of the WAL when a listing first lacked a partition. The snapshot of that listing covers the earlier changes.
     private readonly Dictionary<PartitionId, ulong> _removalLsns = [];
     private volatile CatalogImage _image;
     private CatalogImage _stored;
+    private Action<string, byte[]?>? _setState;
 
-    /// <summary>Starts with the image of a stored state.</summary>
-    public CatalogTracker(IReadOnlyDictionary<string, byte[]> state) => _image = _stored = CatalogCodec.Read(state);
+    /// <summary>Starts from a stored state.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="warnings">Receives a warning for each column that a former name excludes.</param>
+    public CatalogTracker(IReadOnlyDictionary<string, byte[]> state, WarningLog warnings)
+    {
+        _image = _stored = CatalogCodec.Read(state);
+        FormerNames = new FormerNames(state, warnings);
+    }
+
+    /// <summary>Guards every change. The stream stores all or none of the changes that a caller makes while it holds this lock.</summary>
+    public Lock Lock { get; } = new();
+
+    /// <summary>What <see cref="Exclusions"/> has derived from the image's names.</summary>
+    public FormerNames FormerNames { get; }
 
     /// <summary>The current image.</summary>
     public CatalogImage Image => _image;
@@ -32,7 +44,7 @@ internal sealed class CatalogTracker
     /// <summary>Replaces the image with a function of it.</summary>
     public void Update(Func<CatalogImage, CatalogImage> change)
     {
-        lock (_lock)
+        lock (Lock)
         {
             _image = change(_image);
         }
@@ -62,7 +74,7 @@ internal sealed class CatalogTracker
         Dictionary<PartitionId, ulong> removals
     )
     {
-        lock (_lock)
+        lock (Lock)
         {
             if (_image.Tables != before.Tables)
             {
@@ -91,7 +103,7 @@ internal sealed class CatalogTracker
     /// <summary>Passes on the reactions in order, and the changed entries of the state. Only the stream may call it.</summary>
     public void Flush(IChangeSink sink)
     {
-        lock (_lock)
+        lock (Lock)
         {
             foreach ((TableName table, SnapshotCause? snapshot, string? warning) in _reactions)
             {
@@ -107,9 +119,12 @@ internal sealed class CatalogTracker
             }
 
             _reactions.Clear();
+
+            // The delegate is kept, because this runs twice for each transaction.
+            FormerNames.Store(_setState ??= sink.SetState);
             if (!ReferenceEquals(_stored, _image))
             {
-                CatalogCodec.Write(_stored, _image, sink.SetState);
+                CatalogCodec.Write(_stored, _image, _setState);
                 _stored = _image;
             }
         }

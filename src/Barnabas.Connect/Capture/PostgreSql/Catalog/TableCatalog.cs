@@ -41,7 +41,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
         [
             .. from row in names
             let table = (Oid: ParseOid(row[0]), Name: new TableName(row[1], row[2]))
-            where isWanted(table.Name) || scope.Names.IsMentioned(table.Oid, table.Name)
+            where isWanted(table.Name) || scope.Exclusions.IsMentioned(table.Oid, table.Name)
             select table.Oid,
         ];
         return (await ReadAsync(oids, cancellationToken)).FindAll(table => isWanted(table.Name));
@@ -83,7 +83,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     {
         if (!TableRules.CheckDefinition(table, connection.Version).Any())
         {
-            scope.Names.Verify(table);
+            scope.Exclusions.Verify(table);
         }
     }
 
@@ -260,14 +260,14 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     private async Task ObserveAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
     {
         // A table may precede the one from which it inherits a renamed column.
-        tables.ForEach(scope.Names.Observe);
-        tables.ForEach(scope.Names.Observe);
+        tables.ForEach(scope.Exclusions.Observe);
+        tables.ForEach(scope.Exclusions.Observe);
         foreach (CatalogTable table in tables)
         {
-            if (scope.Names.FindUnnumbered(table) is { Count: > 0 } partitions)
+            if (scope.Exclusions.FindUnnumbered(table) is { Count: > 0 } partitions)
             {
                 ILookup<string, CatalogColumn> columns = await ReadColumnsAsync(partitions, cancellationToken);
-                partitions.ForEach(oid => scope.Names.ObservePartition(oid, table.Name, columns[$"{oid}"]));
+                partitions.ForEach(oid => scope.Exclusions.AddNames(oid, table.Name, columns[$"{oid}"]));
             }
         }
     }

@@ -10,7 +10,6 @@ internal sealed class ChangeStream(
     WalConnection wal,
     RelationCache relations,
     CatalogTracker catalog,
-    KnownNames names,
     IChangeSink sink,
     WarningLog warnings,
     LsnPosition start
@@ -24,7 +23,6 @@ internal sealed class ChangeStream(
     private readonly Change _change = new();
     private readonly Row _before = new();
     private readonly Row _after = new();
-    private readonly Action<string, byte[]?> _setState = sink.SetState;
     private LsnPosition _position = start;
     private LastCommit _commit = start.Last!;
     private bool _isInTransaction;
@@ -104,7 +102,6 @@ internal sealed class ChangeStream(
                 _change.LastCommitLsn = _position.Value;
                 _isInTransaction = false;
                 catalog.Flush(sink);
-                names.Store(_setState);
                 return sink.CommitAsync(_position);
             case 'R':
                 return DescribeAsync(relations.ReadRelationAsync(reader, _change.TransactionId ?? 0, cancellationToken));
@@ -124,7 +121,6 @@ internal sealed class ChangeStream(
     private ValueTask ReportAsync(ulong lsn)
     {
         catalog.Flush(sink);
-        names.Store(_setState);
         _position = lsn > _position.Value ? new LsnPosition(lsn, _position.Last) : _position;
         return sink.HeartbeatAsync(_position);
     }

@@ -105,7 +105,7 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
 
         if (!isSelected && scope.Filter.HidesColumns)
         {
-            scope.Names.Observe(oid, name, [.. fields.Select(field => field.Name)], null);
+            scope.Exclusions.Observe(oid, name, [.. fields.Select(field => field.Name)], null);
         }
 
         await (
@@ -203,13 +203,13 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
         string[]? current = table?.Key.Select(column => column.Name).ToArray();
         if (hasExclusions)
         {
-            scope.Names.Observe(oid, name, [.. fields.Select(field => field.Name)], table);
-            if (table is not null && scope.Names.IsNew(table))
+            scope.Exclusions.Observe(oid, name, [.. fields.Select(field => field.Name)], table);
+            if (table is not null && scope.Exclusions.IsNew(table))
             {
                 // The table from which this one derives may have changed since the last listing.
                 await _catalog.ListAsync(cancellationToken);
-                scope.Names.Observe(table);
-                scope.Names.Verify(table);
+                scope.Exclusions.Observe(table);
+                scope.Exclusions.Verify(table);
             }
         }
 
