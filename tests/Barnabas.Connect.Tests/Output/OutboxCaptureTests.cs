@@ -79,6 +79,21 @@ public sealed class OutboxCaptureTests
     }
 
     [Fact]
+    public async Task Outbox_with_events_under_an_unselected_name_stops_the_running_capture()
+    {
+        using var database = new PostgreSql.TestDatabase($"{Create} CREATE SCHEMA s");
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.outbox");
+        await using var stream = await database.StartAsync();
+        await stream.ListAsync();
+
+        Assert.Empty(
+            stream.Run($"ALTER TABLE outbox SET SCHEMA s; {Event.Replace("outbox", "s.outbox")} ALTER TABLE s.outbox SET SCHEMA public")
+        );
+
+        Assert.Contains("to accepted.risks", (await Assert.ThrowsAsync<ConnectException>(stream.ListAsync)).Message);
+    }
+
+    [Fact]
     public async Task Timestamp_that_the_topic_would_reject_becomes_the_processing_time()
     {
         await using var capture = await CreateAsync();

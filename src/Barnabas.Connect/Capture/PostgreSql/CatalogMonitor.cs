@@ -7,14 +7,9 @@ using static Barnabas.Connect.Capture.PostgreSql.Catalog.CatalogChangeKind;
 
 namespace Barnabas.Connect.Capture.PostgreSql;
 
-/// <summary>Compares each listing with the known catalog, and reacts to the changes. Owned by the calls that list tables.</summary>
+/// <summary>Compares each listing with the known catalog, and reacts to the changes. Stateless.</summary>
 internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope scope, CaptureSettings settings)
 {
-    private readonly HashSet<(uint Oid, uint? Membership)> _members =
-    [
-        .. scope.Tracker.Image.Tables.Values.Select(table => (table.Oid, table.Membership)),
-    ];
-
     /// <summary>Lists the captured tables, and passes the new image and the reactions to the tracker.</summary>
     /// <exception cref="ConnectException">An outbox may have had events outside the publication.</exception>
     public async Task<List<CatalogTable>> ListAsync(Publication publication, Action<string> warn, CancellationToken cancellationToken)
@@ -31,7 +26,6 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
         // The stream can mark each table only once between two listings, which limits the attempts.
         while (!await TryAdvanceAsync(tables, labels, visible, cancellationToken)) { }
 
-        _members.UnionWith(tables.Select(table => (table.Oid, table.Membership)));
         return tables;
     }
 
@@ -56,7 +50,7 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
         foreach (CatalogTable table in tables)
         {
             bool Has(CatalogChangeKind kind) => changes.Contains(new(kind, table.Oid));
-            if (!_members.Contains((table.Oid, table.Membership)) && settings.Output.IsOutbox(table.Name))
+            if (Has(Joined) && settings.Output.IsOutbox(table.Name))
             {
                 await VerifyOutboxAsync(table, cancellationToken);
             }
