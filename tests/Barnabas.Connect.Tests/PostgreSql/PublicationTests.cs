@@ -139,6 +139,22 @@ public sealed class PublicationTests
     }
 
     [Fact]
+    public async Task Streamed_partition_that_is_dropped_before_the_first_listing_of_its_table_causes_a_snapshot()
+    {
+        using var database = new TestDatabase("CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)");
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        await using var stream = await database.StartAsync();
+        Assert.Equal(
+            ["Insert t (1)"],
+            stream.Run($"{Table} PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t DEFAULT; INSERT INTO t VALUES (1); DROP TABLE a")
+        );
+
+        await stream.ListAsync();
+
+        Assert.Equal(["Snapshot t"], stream.Run());
+    }
+
+    [Fact]
     public async Task Empty_partition_that_is_attached_again_causes_a_snapshot_only_if_it_had_rows()
     {
         const string Detach = "ALTER TABLE t DETACH PARTITION d",

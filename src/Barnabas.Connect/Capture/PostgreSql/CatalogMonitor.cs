@@ -65,12 +65,9 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
                 reactions.Add(new(table.Name, SnapshotCause.RowsChanged));
             }
 
-            // All partitions of a table that the previous listing lacked appear attached, but that table is read anyway.
-            if (
-                before.PartitionedTables.Contains(table.Oid)
-                && await ReactToPartitionsAsync(table, changes, detached.Exists(change => change.Oid == table.Oid), cancellationToken)
-                    is { } reaction
-            )
+            bool hasDetached = detached.Exists(change => change.Oid == table.Oid);
+            bool wasListed = before.PartitionedTables.Contains(table.Oid);
+            if (await ReactToPartitionsAsync(table, changes, wasListed, hasDetached, cancellationToken) is { } reaction)
             {
                 reactions.Add(reaction);
             }
@@ -95,14 +92,16 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
     private async Task<CatalogReaction?> ReactToPartitionsAsync(
         CatalogTable table,
         HashSet<CatalogChange> changes,
+        bool wasListed,
         bool hasDetached,
         CancellationToken cancellationToken
     )
     {
         bool Has(CatalogChangeKind kind, Partition partition) => changes.Contains(new(kind, table.Oid, partition.Oid));
-        foreach (
-            Partition partition in table.Partitions.Where(item => item.MayBeAttached && (Has(Attached, item) || Has(Reattached, item)))
-        )
+        bool IsAttached(Partition partition) => partition.MayBeAttached && (Has(Attached, partition) || Has(Reattached, partition));
+
+        // The first snapshot of a table reads its attached rows. It does not remove the streamed rows of a detached partition.
+        foreach (Partition partition in wasListed ? table.Partitions.Where(IsAttached) : [])
         {
             if (await MayHaveHadRowsAsync(partition, Has(Reattached, partition), cancellationToken))
             {
