@@ -72,7 +72,7 @@ public sealed class ConsumerOptions : ClientOptions
 {
     private static readonly ClientKeyTable Table = ConsumerKeys.CreateTable();
 
-    private OffsetReset? _offsetReset;
+    private WarnedDefault<OffsetReset> _offsetReset = new(OffsetReset.Latest);
 
     // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
 
@@ -215,8 +215,8 @@ public sealed class ConsumerOptions : ClientOptions
     /// </summary>
     public OffsetReset OffsetReset
     {
-        get => _offsetReset ?? OffsetReset.Latest;
-        set => _offsetReset = value;
+        get => _offsetReset.Value;
+        set => _offsetReset.Value = value;
     }
 
     /// <summary>
@@ -450,7 +450,7 @@ public sealed class ConsumerOptions : ClientOptions
                     Assignors = [.. Assignors.Select(CreateAssignor)],
                 },
             UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer,
-            Reset = OffsetReset,
+            Reset = _offsetReset.Current,
             ResetDurationMs = (long)ResetDuration.TotalMilliseconds,
             AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
             ReadsCommitted = IsolationLevel != ConsumerIsolationLevel.ReadUncommitted,
@@ -464,7 +464,7 @@ public sealed class ConsumerOptions : ClientOptions
             Rack = Rack,
             CallTimeoutMs = CallTimeoutMs,
             CloseTimeoutMs = DisposeTimeoutMs,
-            IsResetDefault = _offsetReset is null,
+            IsResetDefault = !_offsetReset.IsChosen,
             MaxPollRecords = MaxPollRecords,
             HandlerOrder = HandlerOrder,
             OnPartitionEnd = OnPartitionEnd,

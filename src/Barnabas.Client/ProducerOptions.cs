@@ -25,7 +25,7 @@ public sealed class ProducerOptions : ClientOptions
     private static readonly ClientKeyTable Table = ProducerKeys.CreateTable();
 
     private bool? _enableIdempotence;
-    private KeyHash? _keyHash;
+    private WarnedDefault<KeyHash> _keyHash = new(KeyHash.Murmur2);
     private bool _hasWarnedOfMovingKeys;
 
     // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
@@ -166,12 +166,12 @@ public sealed class ProducerOptions : ClientOptions
     /// <summary>
     /// The hash function that maps keys to partitions (<c>partitioner</c>). The default is <see cref="KeyHash.Murmur2"/>. Use
     /// <see cref="KeyHash.Crc32"/> to match the default of librdkafka and of Confluent's .NET client. A producer with the settings of those
-    /// clients warns unless this property or <see cref="CustomPartitioner"/> is set.
+    /// clients warns unless this property is set, even with a <see cref="CustomPartitioner"/>, which can leave a key to this hash function.
     /// </summary>
     public KeyHash KeyHash
     {
-        get => _keyHash ?? KeyHash.Murmur2;
-        set => _keyHash = value;
+        get => _keyHash.Value;
+        set => _keyHash.Value = value;
     }
 
     /// <summary>
@@ -313,7 +313,7 @@ public sealed class ProducerOptions : ClientOptions
             MaxInFlight = EnableIdempotence ? Math.Min(MaxInFlight, 5) : MaxInFlight,
             Compression = Compression,
             CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel),
-            KeyHash = KeyHash,
+            KeyHash = _keyHash.Current,
             CustomPartitioner = CustomPartitioner,
             KeylessSpread = KeylessSpread,
             VerifiesScheduleTopics = VerifyScheduleTopics,
@@ -322,7 +322,7 @@ public sealed class ProducerOptions : ClientOptions
 
     private protected override void ReportProblems(Action<string> warn)
     {
-        if (ComesFromLibrdkafka && _keyHash is null && !_hasWarnedOfMovingKeys)
+        if (ComesFromLibrdkafka && !_keyHash.IsChosen && !_hasWarnedOfMovingKeys)
         {
             _hasWarnedOfMovingKeys = true;
             WarnAlways(

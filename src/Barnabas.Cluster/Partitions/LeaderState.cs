@@ -40,7 +40,7 @@ internal sealed class LeaderState
     /// <inheritdoc cref="FirstSequences.OnAppended"/>
     public void OnAppended(PartitionAppend part) => _firstSequences?.OnAppended(part);
 
-    /// <summary>Applies the latest state, and returns whether it begins a term. States that an offline replica got may be skipped.</summary>
+    /// <summary>Applies the latest state, and returns whether it begins a term. An offline replica skips states.</summary>
     public bool Apply(ReplicaState state, long logEndOffset)
     {
         var before = _applied;

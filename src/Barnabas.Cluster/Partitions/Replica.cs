@@ -97,7 +97,7 @@ public sealed class Replica
     /// <summary>The partition's state in the metadata. Thread-safe.</summary>
     public ReplicaState State => Volatile.Read(ref _state);
 
-    /// <summary>The current or latest term of leadership. Any thread may read it after <see cref="State"/>, while the replica is online.</summary>
+    /// <summary>The latest term of leadership. While the replica is online, any thread may read it after <see cref="State"/>.</summary>
     public LeaderTerm Term => _leader.Term;
 
     /// <summary>Whether this leader serves nothing yet, because an extension is restoring its log. Thread-safe.</summary>

@@ -21,8 +21,8 @@ internal sealed class RetryTopicClaims
                 if (other.GroupId != groupId || !other.HandlerId.Equals(handlerId))
                 {
                     throw new ArgumentException(
-                        $"A consumer of group {groupId} shares the retry topic {topic} with one of group {other.GroupId}, so failed records "
-                            + "would reach the wrong handler. Give each consumer its own retry topics."
+                        $"A consumer of group {groupId} shares the retry topic {topic} with one of group {other.GroupId}, so failed "
+                            + "records would reach the wrong handler. Give each consumer its own retry topics."
                     );
                 }
 
