@@ -112,7 +112,11 @@ internal sealed class IncompleteReplica(
     // The other replicas have failed meanwhile, and this one still has the latest records.
     private void WithdrawResignation(PartitionImage partition)
     {
-        if (_resignedEpoch is not null && partition.GetDirectory(NodeId) == DirectoryIds.Outdated)
+        if (
+            _resignedEpoch is not null
+            && partition.GetDirectory(NodeId) == DirectoryIds.Outdated
+            && !replicas.Moves.OwnsAssignment(replica)
+        )
         {
             _resignedEpoch = null;
             replicas.Assignments.Add(replica, Directory, DirectoryIds.Outdated);

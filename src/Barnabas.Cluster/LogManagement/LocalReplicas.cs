@@ -308,12 +308,16 @@ public sealed class LocalReplicas
         }
     }
 
-    private void ReportDirectory(Replica replica)
+    // After a move, the image may not include an earlier report of the source yet, so it cannot show whether this one is needed.
+    private void ReportDirectory(Replica replica, bool hasMoved = false)
     {
         var topic = _image.Topics.Find(replica.TopicId)!;
-        if (ReplicaRules.Decide(_inspector.InspectOpen(_image, topic, replica.Log)).Report == ReplicaReport.Directory)
+        if (
+            !Moves.OwnsAssignment(replica)
+            && ReplicaRules.Decide(_inspector.InspectOpen(_image, topic, replica.Log)).Report == ReplicaReport.Directory
+        )
         {
-            var assigned = topic.Partitions[replica.Partition.Partition].GetDirectory(_dependencies.NodeId);
+            var assigned = hasMoved ? default : topic.Partitions[replica.Partition.Partition].GetDirectory(_dependencies.NodeId);
             Assignments.Add(replica, _dependencies.Directories.GetDirectory(replica), assigned);
         }
     }
@@ -444,7 +448,7 @@ public sealed class LocalReplicas
         }
 
         Changed?.Invoke(replica, true);
-        ReportDirectory(replica);
+        ReportDirectory(replica, hasMoved: replaced is not null);
         return replica;
     }
 

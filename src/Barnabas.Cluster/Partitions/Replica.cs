@@ -47,7 +47,6 @@ public sealed class Replica
     private long _writtenEnd;
     private bool _touched;
     private bool _hasEnded;
-    private volatile int _suspensions;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
@@ -117,9 +116,6 @@ public sealed class Replica
 
     /// <summary>Whether the replica is offline for good, as opposed to online or suspended. Thread-safe.</summary>
     public bool HasEnded => Volatile.Read(ref _hasEnded);
-
-    /// <summary>How often the replica has been suspended. It increases after <see cref="Failure"/> is set. Thread-safe.</summary>
-    internal int Suspensions => _suspensions;
 
     /// <summary>The latest switch of a move, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
     public ReplicaSwitch? Switch => Volatile.Read(ref _switch);
@@ -654,7 +650,6 @@ public sealed class Replica
         }
 
         Volatile.Write(ref _failure, reason);
-        _suspensions++;
         Shard.FailAppends(this, reason.Error);
         StopServing(reason.Error);
         return true;

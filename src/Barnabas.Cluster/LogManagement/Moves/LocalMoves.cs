@@ -119,6 +119,13 @@ public sealed class LocalMoves
     internal ReplicaDirectory? TakePreferredDirectory(TopicPartition partition) =>
         _preferredDirectories.Remove(partition, out var preferred) && preferred.IsOnline ? preferred : null;
 
+    /// <summary>
+    /// Whether a move may have reported its destination. Until the move ends and reports the directory in use, nothing else may
+    /// report the source: after a crash, the metadata would select the outdated copy.
+    /// </summary>
+    internal bool OwnsAssignment(Replica replica) =>
+        _running.GetValueOrDefault(replica.Partition) is { LastActiveStage: >= MoveStage.Assigning } move && move.Source == replica;
+
     /// <summary>Runs the action now, or when the partition's current move ends.</summary>
     internal void WhenEnded(TopicPartition partition, Action action)
     {

@@ -81,8 +81,8 @@ internal sealed class MoveFreezes(Loop loop, IReadOnlyList<Loop> requestLoops)
         }
     }
 
-    // Fails if the final writes fail, because the log may then be incomplete.
+    // A replica that is already offline, or whose final writes fail, may be incomplete.
     private static bool Suspend(ReplicaMove move) =>
-        move is { Stage: not MoveStage.Ended, IsSourceUndisturbed: true }
+        move.Stage != MoveStage.Ended
         && move.Source.TrySuspendAfterTurn(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}"));
 }

@@ -31,7 +31,6 @@ internal enum MoveStage
 /// </summary>
 public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDirectory to)
 {
-    private readonly int _suspensions = source.Suspensions;
     private LogCopy? _copy;
     private int _cancelled;
 
@@ -47,13 +46,7 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>Whether the move was cancelled. Thread-safe.</summary>
     public bool IsCancelled => Volatile.Read(ref _cancelled) != 0;
 
-    internal bool CanContinue => !IsCancelled && IsSourceUndisturbed && to.IsOnline;
-
-    /// <summary>
-    /// Whether the source has been online since the move began. A replica that resumes reports its own directory, after which a completed
-    /// move would leave the metadata pointing at the outdated copy. Thread-safe.
-    /// </summary>
-    internal bool IsSourceUndisturbed => source.Failure is null && source.Suspensions == _suspensions;
+    internal bool CanContinue => !IsCancelled && !source.HasEnded && to.IsOnline;
 
     /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }

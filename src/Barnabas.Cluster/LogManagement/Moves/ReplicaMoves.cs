@@ -113,7 +113,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         var hasReportedSpace = false;
         while (move.CanContinue)
         {
-            if (!move.To.Health.FreeSpace.IsAvailable || move.To.Health.CheckpointShortage is not null)
+            if (move.Source.Failure is not null || !move.To.Health.FreeSpace.IsAvailable || move.To.Health.CheckpointShortage is not null)
             {
                 await Steps.DelayAsync(RetryUs);
                 continue;
@@ -222,7 +222,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
         if (!await Steps.FromCallback<bool>(done => _freezes.Freeze(move, done)))
         {
-            return false;
+            return !move.Source.HasEnded && ReportFailure(move, "a write failed just before the switch; request the move again");
         }
 
         // A crash after the rename would otherwise restore the records that were deleted from the first segment.

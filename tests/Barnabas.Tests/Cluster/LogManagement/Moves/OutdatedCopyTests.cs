@@ -293,6 +293,7 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.RequestMove(_fixture.B);
         _fixture.Advance(1);
         _fixture.Fill(2);
+        _fixture.ReportedAssignments.Clear();
     }
 
     private void RestartWithEmpty(string name) =>

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Copying;
 using Barnabas.Log.Directories;
@@ -284,27 +285,50 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.Pump();
         Assert.Same(old, Leader);
         Assert.Empty(_fixture.InProgress);
+        Assert.Contains("request the move again", Assert.Single(_fixture.Reports));
         _fixture.Disk.Before = null;
         _fixture.Advance(2_000);
         Fetch(1);
         Assert.Equal(ErrorCode.None, append.Result);
     }
 
-    // The rewind reports the source's directory, so a crash after a completed move would select the outdated copy.
+    // A crash after the move would otherwise select the outdated copy.
     [Theory, InlineData(true), InlineData(false)]
-    public void Rewind_ends_a_move_whose_destination_the_metadata_names(bool isSwitching)
+    public void Source_is_not_reported_after_its_move_has_reported_the_destination(bool isRewound)
     {
-        var source = Leader;
-        var requests = isSwitching ? BeginSwitch() : null;
-        _ = isSwitching ? null : _fixture.MoveUntilAssigning(_fixture.B);
-        Change(change => change.Directories = [_fixture.B.Id, new Uuid(2, 2)]);
-        MovesFixture.OnShard(source, () => source.TryRun(() => throw new DiskFullException("no space", 28)));
-        _fixture.Pump();
-        requests?.Pump();
+        var source = _fixture.MoveUntilAssigning(_fixture.B).Source;
+        _fixture.ReportedAssignments.Clear();
+        Change(change => change.Directories = [isRewound ? _fixture.B.Id : DirectoryIds.Outdated, new Uuid(2, 2)]);
+        if (isRewound)
+        {
+            MovesFixture.OnShard(source, () => source.TryRun(() => throw new DiskFullException("no space", 28)));
+            _fixture.Pump();
+        }
+
         _fixture.Respond();
-        _fixture.Advance(1);
-        Assert.Equal((source, null, _fixture.A.Id), (Leader, source.Failure, _fixture.ReportedAssignments[^1].DirectoryId));
-        Assert.Empty(_fixture.InProgress);
+        AssertMoves(records: 0);
+        Assert.Equal([_fixture.B.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
+    }
+
+    // Operators move replicas to free a disk.
+    [Fact]
+    public void Move_waits_while_its_source_is_suspended()
+    {
+        _fixture.Fill(12);
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.Disk.Before = (call, path) =>
+            _ =
+                call != "read" && path.StartsWith(_fixture.At("a"), StringComparison.Ordinal)
+                    ? throw new DiskFullException("no space", 28)
+                    : 0;
+        _fixture.Append();
+        _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Advance(5_000);
+        Assert.NotNull(Leader.Failure);
+        _fixture.Disk.Before = null;
+        _fixture.Advance(2_000);
+        _fixture.Advance(2_000);
+        AssertMoves(records: 12);
     }
 
     [Fact]
@@ -334,13 +358,14 @@ public sealed class ReplicaSwitchTests : IDisposable
     }
 
     [Fact]
-    public void Move_whose_source_was_rewound_restores_that_source()
+    public void Canceled_move_restores_a_source_that_was_rewound()
     {
         var old = _fixture.MoveUntilAssigning(_fixture.B).Source;
         MovesFixture.OnShard(old, () => old.TryRun(() => throw new DiskFullException("no space", 28)));
         _fixture.Pump();
         Assert.Null(old.Failure);
         _fixture.ReportedAssignments.Clear();
+        _fixture.InProgress.Single().Cancel();
         _fixture.Respond();
         _fixture.Advance(1);
         Assert.False(File.Exists(Path.Join(Leader.Log.DirectoryPath, MoveMarker.FileName)));
