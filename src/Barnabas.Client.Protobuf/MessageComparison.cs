@@ -19,9 +19,9 @@ internal static class MessageComparison
                 continue;
             }
 
-            foreach (var text in ListMisplacedFields(message, registered))
+            foreach (var misplaced in ListMisplacedFields(message, registered))
             {
-                yield return (text, true);
+                yield return misplaced;
             }
 
             foreach (var field in message.Fields.InFieldNumberOrder())
@@ -55,32 +55,39 @@ internal static class MessageComparison
     }
 
     /// <summary>Lists the registered fields that lose a value, or lack one that a reader needs, whatever their types are.</summary>
-    private static IEnumerable<string> ListMisplacedFields(MessageDescriptor message, DescriptorProto registered)
+    /// <remarks>A difference that only some values have is not fatal, because the application may never write them.</remarks>
+    private static IEnumerable<(string Text, bool IsFatal)> ListMisplacedFields(MessageDescriptor message, DescriptorProto registered)
     {
         Dictionary<int, FieldDescriptor> firstByOneof = [];
         foreach (var field in registered.Field)
         {
             if (message.FindFieldByName(field.Name) is { } named && named.FieldNumber != field.Number)
             {
-                yield return $"Its field {field.Number} is {field.Name}, but {named.FullName} has the number {named.FieldNumber}.";
+                yield return ($"Its field {field.Number} is {field.Name}, but {named.FullName} has the number {named.FieldNumber}.", true);
             }
             else if (message.FindFieldByNumber(field.Number) is not { } own)
             {
                 if (field.Label == Label.Required)
                 {
-                    yield return $"It requires the field {field.Name}, which {message.FullName} lacks.";
+                    yield return ($"It requires the field {field.Name}, which {message.FullName} lacks.", true);
                 }
             }
             else if (!own.HasPresence && (field.Label == Label.Required || HasOtherDefault(own, field)))
             {
-                yield return $"Its field {field.Number} is required or has a default, but {own.FullName} omits a zero or empty value.";
+                yield return (
+                    $"Its field {field.Number} is required or has a default, but {own.FullName} omits a zero or empty value.",
+                    false
+                );
             }
             else if (field.HasOneofIndex && !firstByOneof.TryAdd(field.OneofIndex, own))
             {
                 var first = firstByOneof[field.OneofIndex];
                 if (own.ContainingOneof is null || own.ContainingOneof != first.ContainingOneof)
                 {
-                    yield return $"Its fields {first.FieldNumber} and {field.Number} are in a oneof, but {message.FullName} can have both.";
+                    yield return (
+                        $"Its fields {first.FieldNumber} and {field.Number} are in a oneof, but {message.FullName} can have both.",
+                        false
+                    );
                 }
             }
         }

@@ -206,7 +206,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, handle.Method, _ => handle);
+    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, handle.GetType(), _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that passes batches to a handler class, one at a time and each in a new service scope. See
@@ -240,7 +240,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, handle.Method, _ => handle);
+    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, handle.GetType(), _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that resolves the checks of half messages with a checker class, in a new service scope for each check.
@@ -395,13 +395,13 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        object handlerId,
+        Type handlerType,
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
-                handlerId,
+                handlerType,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle(prepared.Deserialize(record), cancellationToken))
             );
         });
@@ -410,13 +410,13 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        object handlerId,
+        Type handlerType,
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
-                handlerId,
+                handlerType,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle([prepared.Deserialize(record)], cancellationToken)),
                 deserializer.BindBatch(handle)
             );

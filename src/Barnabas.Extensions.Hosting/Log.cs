@@ -87,8 +87,8 @@ internal static partial class Log
     [LoggerMessage(
         18,
         LogLevel.Warning,
-        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so each handles the other's failed records with its own "
-            + "options. Give each consumer its own retry topics"
+        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so failed records reach the handler and the options of "
+            + "either. Give each consumer its own retry topics"
     )]
     public static partial void SharedRetryTopic(ILogger logger, string? groupId, string retryTopic);
 

@@ -15,8 +15,8 @@ internal static class OverriddenSettings
 {
     /// <summary>Returns the warning about a setting. It omits the values, which may be secrets.</summary>
     public static string Describe(string loser, string winner) =>
-        $"the setting {loser} has no effect, because {winner} sets the same option and takes precedence. Use the same name in all "
-        + "sources of configuration";
+        $"the setting {winner} overrides an option that {loser} sets. If both are meant for that option, use the same name in all sources "
+        + "of configuration";
 
     /// <summary>Returns a warning for each setting that a later one of its section overrides.</summary>
     /// <param name="settings">The settings, in the order in which they are applied.</param>

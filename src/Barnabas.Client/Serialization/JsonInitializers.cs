@@ -27,6 +27,7 @@ internal static class JsonInitializers
 
     /// <summary>Modifies metadata that is used only for reading.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The generated code calls a constructor of the type.")]
+    [SuppressMessage("Usage", "CA1816", Justification = "The object is not constructed yet.")]
     public static void Preserve(JsonTypeInfo type)
     {
         // The parameters of generated metadata are those of the constructor, followed by the members of the object initializer.
@@ -55,6 +56,9 @@ internal static class JsonInitializers
         type.CreateObject = () =>
         {
             var target = RuntimeHelpers.GetUninitializedObject(type.Type);
+
+            // A finalizer must not run if the read fails before the constructor.
+            GC.SuppressFinalize(target);
             (_drafts ??= []).Add(new(target, [.. defaults]));
             return target;
         };
@@ -64,6 +68,7 @@ internal static class JsonInitializers
             if (FindDraft(target) is { } draft)
             {
                 _drafts!.Remove(draft);
+                GC.ReRegisterForFinalize(target);
                 construct.Invoke(target, draft.Arguments.AsSpan(0, count));
                 for (var i = 0; i < initializers.Length; i++)
                 {
@@ -115,9 +120,12 @@ internal static class JsonInitializers
         var set = invoker is null ? property.Set : (target, value) => invoker.Invoke(target, value);
         var isOptional = property is { Set: not null, IsRequired: false };
         var (isOmittedIfZero, hasBody) = (IsOmittedIfZero(property), method?.IsDefined(typeof(CompilerGeneratedAttribute)) == false);
+
+        // A getter with a body could compute and cache a value from the properties that are not assigned yet.
+        var isReadable = (property.AttributeProvider as PropertyInfo)?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
         return (target, value) =>
         {
-            if (value != Absent || (isOptional && (isOmittedIfZero || (hasBody && !HasValue(property, target)))))
+            if (value != Absent || (isOptional && (isOmittedIfZero || (hasBody && !(isReadable && HasValue(property, target))))))
             {
                 set?.Invoke(target, value == Absent ? null : value);
             }

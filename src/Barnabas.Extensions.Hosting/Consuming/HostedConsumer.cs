@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>The application's handler. Immutable.</summary>
-/// <param name="Id">The handler's type or method.</param>
+/// <param name="Type">The handler's class or delegate type.</param>
 /// <param name="Record">The handler of single records. A batch handler has this form too, for retry topics.</param>
 /// <param name="Batch">The handler of batches, or null.</param>
-internal sealed record Handlers(object Id, HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
+internal sealed record Handlers(Type Type, HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
 
 /// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
@@ -97,7 +97,7 @@ internal sealed class HostedConsumer(
             );
         }
 
-        Array.ForEach(retryTopics, name => claims.Add(name, options, handlers.Id, logger));
+        Array.ForEach(retryTopics, name => claims.Add(name, options, handlers.Type, logger));
     }
 
     private void Add(string[] names, TimeSpan delay, int stage)

@@ -7,18 +7,18 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 internal sealed class RetryTopicClaims
 {
-    private readonly List<(string Topic, string Servers, string? GroupId, object HandlerId)> _claims = [];
+    private readonly List<(string Topic, string Servers, string? GroupId, Type Handler)> _claims = [];
 
-    /// <summary>Records a consumer's retry topic. Consumers of one group with the same handler code only get a warning.</summary>
-    /// <exception cref="ArgumentException">Another group or another handler already uses the topic.</exception>
-    public void Add(string topic, HandlingOptions options, object handlerId, ILogger logger)
+    /// <summary>Records a retry topic. Handlers of one type in one group only get a warning, because they may be equivalent.</summary>
+    /// <exception cref="ArgumentException">Another group or another type of handler already uses the topic.</exception>
+    public void Add(string topic, HandlingOptions options, Type handler, ILogger logger)
     {
         var (servers, groupId) = (options.Consumer.BootstrapServers, options.Consumer.GroupId);
         lock (_claims)
         {
             foreach (var other in _claims.Where(each => each.Topic == topic && ClusterConfiguration.AreSameServers(each.Servers, servers)))
             {
-                if (other.GroupId != groupId || !other.HandlerId.Equals(handlerId))
+                if (other.GroupId != groupId || other.Handler != handler)
                 {
                     throw new ArgumentException(
                         $"A consumer of group {groupId} shares the retry topic {topic} with one of group {other.GroupId}, so failed "
@@ -29,7 +29,7 @@ internal sealed class RetryTopicClaims
                 Log.SharedRetryTopic(logger, groupId, topic);
             }
 
-            _claims.Add((topic, servers, groupId, handlerId));
+            _claims.Add((topic, servers, groupId, handler));
         }
     }
 }

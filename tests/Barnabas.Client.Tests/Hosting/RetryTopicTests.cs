@@ -29,7 +29,9 @@ public sealed class RetryTopicTests
         {
             log.AddTo(services);
             barnabas.AddConsumer<string, string>("g", "orders", Handle, RetryOnce);
-            barnabas.AddConsumer<string, string>(secondGroup, "refunds", hasSameHandler ? Handle : (_, _) => default, RetryOnce);
+            _ = hasSameHandler
+                ? barnabas.AddConsumer<string, string>(secondGroup, "refunds", (record, token) => Handle(record, token), RetryOnce)
+                : barnabas.AddConsumer<string, byte[]>(secondGroup, "refunds", (_, _) => default, RetryOnce);
         });
         if (secondGroup == "g" && hasSameHandler)
         {

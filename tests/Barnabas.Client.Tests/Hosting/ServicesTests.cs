@@ -98,7 +98,7 @@ public sealed class ServicesTests(BrokersFixture brokers)
     {
         var log = await ConnectAsync($"{loser}={losing}", $"{winner}={winning}");
 
-        Assert.Contains(log, line => line.Contains($"the setting {loser} has no effect, because {winner} "));
+        Assert.Contains(log, line => line.Contains($"the setting {winner} overrides an option that {loser} sets"));
         Assert.DoesNotContain(log, line => line.Contains("secret"));
     }
 
@@ -109,7 +109,7 @@ public sealed class ServicesTests(BrokersFixture brokers)
     [InlineData("security.protocol=SASL_SSL", "Security:Sasl=ScramSha512", "Security:Username=u", "sasl.password=p")]
     [InlineData("EnableAutoCommit=false", "AutoCommitIntervalMs=100", "Acks=All", "EnableIdempotence=true", "AutoOffsetReset=Earliest")]
     public async Task Settings_that_agree_or_belong_to_different_sections_are_not_reported(params string[] settings) =>
-        Assert.DoesNotContain(await ConnectAsync(settings), line => line.Contains("has no effect, because"));
+        Assert.DoesNotContain(await ConnectAsync(settings), line => line.Contains("overrides an option"));
 
     [Fact]
     public async Task Interfaces_resolve_to_the_clients_and_a_synchronous_disposal_commits()

@@ -122,9 +122,6 @@ public sealed class VersionSelectionTests(RegistryBroker broker)
     [Theory]
     [InlineData("proto3", "string root = 1;", "Mixin.root has the number 2")]
     [InlineData("proto3", "string name = 1; string root = 3;", "Mixin.root has the number 2")]
-    [InlineData("proto3", "oneof either { string name = 1; string root = 2; }", "oneof")]
-    [InlineData("proto2", """optional string name = 1 [default = "x"]; optional string root = 2;""", "omits")]
-    [InlineData("proto2", "required string name = 1; optional string root = 2;", "omits")]
     public async Task Protobuf_serde_rejects_a_version_whose_reader_gets_other_values(string syntax, string fields, string expected)
     {
         await RegisterAsync(SchemaFormat.Protobuf, $$"""syntax = "{{syntax}}"; package google.protobuf; message Mixin { {{fields}} }""");
@@ -144,6 +141,21 @@ public sealed class VersionSelectionTests(RegistryBroker broker)
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _registry.CreateProtobufSerdeAsync<Field>(_subject, Latest));
 
         Assert.Contains("TYPE_FLOAT has the number 2", error.Message);
+    }
+
+    [Theory]
+    [InlineData("proto3", "oneof either { string name = 1; string root = 2; }", "oneof")]
+    [InlineData("proto2", """optional string name = 1 [default = "x"]; optional string root = 2;""", "omits")]
+    [InlineData("proto2", "required string name = 1; optional string root = 2;", "omits")]
+    public async Task Protobuf_serde_warns_of_a_version_that_misreads_only_some_values(string syntax, string fields, string expected)
+    {
+        await RegisterAsync(SchemaFormat.Protobuf, $$"""syntax = "{{syntax}}"; package google.protobuf; message Mixin { {{fields}} }""");
+        List<string> warnings = [];
+        using var registry = new SchemaRegistryClient(new SchemaRegistryOptions { Url = broker.Url, OnWarning = warnings.Add });
+
+        await registry.CreateProtobufSerdeAsync<Mixin>(_subject, Latest);
+
+        Assert.Contains(expected, Assert.Single(warnings));
     }
 
     [Fact]

@@ -61,6 +61,10 @@ public sealed partial class JsonInitializerTests
     }
 
     [Fact]
+    public void Lazy_getter_does_not_run_before_the_object_is_complete() =>
+        Assert.Equal("TEA", Serdes.Json(Context.Default.Slugged).Deserialize("""{"Name":"Tea"}"""u8, false)!.Slug);
+
+    [Fact]
     public void Setter_still_supplies_the_value_of_an_absent_property_without_an_initializer() =>
         Assert.Empty(Serdes.Json(Context.Default.Trimmed).Deserialize("""{"Id":"a"}"""u8, false)!.Tags);
 
@@ -156,6 +160,19 @@ public sealed partial class JsonInitializerTests
         public string Token { get; }
 
         public string? Kind { get; init; } = "text";
+    }
+
+    internal sealed class Slugged
+    {
+        private string? _slug;
+
+        public string Slug
+        {
+            get => _slug ??= Name.ToUpperInvariant();
+            init => _slug = value;
+        }
+
+        public string Name { get; init; } = "";
     }
 
     internal sealed record Trimmed
@@ -294,6 +311,7 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
+    [JsonSerializable(typeof(Slugged))]
     [JsonSerializable(typeof(Trimmed))]
     [JsonSerializable(typeof(Observed))]
     [JsonSerializable(typeof(Account))]
