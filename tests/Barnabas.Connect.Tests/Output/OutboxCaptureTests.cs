@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Tests.Databases;
 using Barnabas.Shared;
 
@@ -91,6 +92,43 @@ public sealed class OutboxCaptureTests
         );
 
         Assert.Contains("to accepted.risks", (await Assert.ThrowsAsync<ConnectException>(stream.ListAsync)).Message);
+    }
+
+    [Theory]
+    [InlineData(Create, null)]
+    [InlineData(Create + "CREATE PUBLICATION theirs FOR ALL TABLES", "theirs")]
+    [InlineData("CREATE PUBLICATION theirs;" + Create + Add, "theirs")]
+    public async Task Interrupted_outbox_stops_until_each_interruption_is_accepted(string setup, string? publication)
+    {
+        using var database = new PostgreSql.TestDatabase(setup);
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.outbox") with { Tables = new TableFilter("public.outbox") };
+        database.ChangeSource(source => source with { Publication = publication });
+        var checkpoint = await database.Source.InitializeAsync(default);
+        for (var interruption = 0; interruption < 2; interruption++)
+        {
+            await using var first = await PostgreSql.TestStream.StartAsync(database, checkpoint);
+            await first.ListAsync();
+            Assert.Empty(
+                first.Run($"ALTER TABLE outbox RENAME TO away; {Event.Replace("outbox", "away")} ALTER TABLE away RENAME TO outbox")
+            );
+            var error = (await Assert.ThrowsAsync<ConnectException>(first.ListAsync)).Message;
+            Assert.Contains("a name that the capture does not select", error);
+            await first.DisposeAsync();
+
+            // The ID is the same whether or not the stop has followed a commit of the omission.
+            foreach (var start in new[] { checkpoint, first.Checkpoint })
+            {
+                await using var repeated = await PostgreSql.TestStream.StartAsync(database, start);
+                repeated.Run();
+                Assert.Equal(error, (await Assert.ThrowsAsync<ConnectException>(repeated.ListAsync)).Message);
+            }
+
+            database.Settings = database.Settings.Accepting(error);
+            await using var accepted = await PostgreSql.TestStream.StartAsync(database, first.Checkpoint);
+            await accepted.ListAsync();
+            Assert.Equal(["Snapshot outbox"], accepted.Run());
+            checkpoint = accepted.Checkpoint;
+        }
     }
 
     [Fact]

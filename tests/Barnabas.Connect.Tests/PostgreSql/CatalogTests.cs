@@ -30,8 +30,9 @@ public sealed class CatalogTests
         Assert.Equal("Replaced 3, Joined 3", Compare(Start, CreateTable(3, "a"), Parted));
         Assert.Equal("Replaced 1, Replaced 2", Compare(Start, Plain with { Name = Parted.Name }, Parted with { Name = Plain.Name }));
         Assert.Equal("Interrupted 1, Joined 1", Compare(Start, Plain with { Membership = 7 }, Parted));
-        Assert.Equal("Interrupted 1, Joined 1", Compare(Start.WithOmittedChanges(1), Plain, Parted));
-        Assert.Equal("", Compare(Start.WithOmittedChanges(1), Parted));
+        Assert.Equal("Interrupted 1, Omitted 1", Compare(Start.WithOmittedChanges(1, 800), Plain, Parted));
+        Assert.Equal("Renamed 1, Omitted 1", Compare(Start.WithOmittedChanges(1, 800), CreateTable(1, "c"), Parted));
+        Assert.Equal("", Compare(Start.WithOmittedChanges(1, 800), Parted));
     }
 
     [Fact]
@@ -78,15 +79,35 @@ public sealed class CatalogTests
     {
         var tracker = new CatalogTracker(Write(Start), new WarningLog());
         var before = tracker.Image;
-        tracker.Update(image => image.WithOmittedChanges(1));
+        tracker.Update(image => image.WithOmittedChanges(1, 800));
         Assert.False(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
 
         // The other changes of the stream neither reject a listing nor get lost.
         before = tracker.Image;
-        tracker.Update(image => image.WithOmittedChanges(1).WithOmittedChanges(9).WithNames(1, Plain.Name, []));
+        tracker.Update(image => image.WithOmittedChanges(1, 800).WithOmittedChanges(9, 800).WithNames(1, Plain.Name, []));
         tracker.ObservePartition(new StreamedPartition(500, new PartitionId(2, 21)), 0);
         Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
         Assert.Equal((1, 1, 0), (tracker.Image.Names.Count, tracker.Image.Streamed.Count, tracker.Image.Partitions.Count));
+    }
+
+    [Fact]
+    public void Listing_keeps_an_omission_that_follows_its_comparison()
+    {
+        var tracker = new CatalogTracker(Write(Start.WithOmittedChanges(1, 800)), new WarningLog());
+        var before = tracker.Image;
+        tracker.Update(image => image.WithOmittedChanges(1, 900));
+
+        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
+        Assert.Equal("Omitted 1", Compare(tracker.Image, Plain));
+    }
+
+    [Fact]
+    public void Table_without_a_stored_membership_has_omitted_changes()
+    {
+        var before = CatalogCodec.Read(Parse("table/\"public\".\"a\"=1~~id"));
+
+        Assert.Equal("Interrupted 1, Omitted 1", Compare(before, Plain));
+        Assert.Equal(["table/\"public\".\"a\"=1~~id"], Describe(Write(before)));
     }
 
     [Fact]
@@ -98,6 +119,7 @@ public sealed class CatalogTests
             "enum-label/30='x'",
             "former-keys/\"public\".\"a\"=x~y~~id~",
             "names/1=2~public~old~public~a~2~card~2~pan",
+            "omitted/2=800",
             "partition/2/20=20",
             "partition/2/=0",
             "streamed/500/partition/2/21=partition/2/21",
@@ -108,7 +130,7 @@ public sealed class CatalogTests
         var image = Start
             .WithListing([WithKey(Plain, "x", "y")], [], [])
             .WithListing([WithKey(Plain), Parted], [new(30, "'x'", [1])], [])
-            .WithOmittedChanges(2)
+            .WithOmittedChanges(2, 800)
             .WithNames(1, new TableName("public", "old"), [new CatalogColumn(2, "card", true, true, false)])
             .WithNames(1, Plain.Name, [new CatalogColumn(2, "pan", true, true, false)]);
         image = image with { Streamed = [new(500, new PartitionId(2, 21))], ValidatedLsns = image.ValidatedLsns.Add("theirs", 23456) };
@@ -144,7 +166,7 @@ public sealed class CatalogTests
             };
             var next = random.Next(5) switch
             {
-                0 => image.WithOmittedChanges(oid),
+                0 => image.WithOmittedChanges(oid, (ulong)step + 1),
                 1 => image.WithNames(oid, table.Name, [new CatalogColumn(random.Next(1, 4), Pick(), true, true, false)]),
                 2 => image with { Streamed = image.Streamed.Add(new(step, new PartitionId(oid, 20))) },
                 _ => image.WithListing([table], [new(oid, $"'{Pick()}'", [])], image.Streamed),

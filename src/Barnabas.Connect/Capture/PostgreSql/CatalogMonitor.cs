@@ -11,7 +11,7 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope scope, CaptureSettings settings)
 {
     /// <summary>Lists the captured tables, and passes the new image and the reactions to the tracker.</summary>
-    /// <exception cref="ConnectException">An outbox may have had events outside the publication.</exception>
+    /// <exception cref="ConnectException">An outbox may have had events that the stream did not deliver.</exception>
     public async Task<List<CatalogTable>> ListAsync(Publication publication, Action<string> warn, CancellationToken cancellationToken)
     {
         List<StreamedPartition> visible = await FindVisibleAsync(cancellationToken);
@@ -50,6 +50,11 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
         foreach (CatalogTable table in tables)
         {
             bool Has(CatalogChangeKind kind) => changes.Contains(new(kind, table.Oid));
+            if (Has(Omitted) && settings.Output.IsOutbox(table.Name))
+            {
+                RequireAcceptedOmission(table, before.Omissions[table.Oid]);
+            }
+
             if (Has(Joined) && settings.Output.IsOutbox(table.Name))
             {
                 await VerifyOutboxAsync(table, cancellationToken);
@@ -156,6 +161,14 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
             """;
         return streamed.Count == 0 ? [] : [.. (await connection.QueryAsync(sql, cancellationToken)).SelectMany(row => streamed[row[0]])];
     }
+
+    /// <summary>The LSN distinguishes the interruptions of one outbox, and a replay of the stream finds the same LSN.</summary>
+    private void RequireAcceptedOmission(CatalogTable table, ulong lsn) =>
+        settings.AcceptedRisks.Require(
+            $"outbox-{table.Oid}-{table.Membership}{(lsn == 0 ? "" : $"-{lsn}")}",
+            $"The outbox {table.Name} was changed while it had a name that the capture does not select. The capture omitted the events "
+                + "of that period, and a snapshot finds only those whose rows still exist. Let the application repeat the others."
+        );
 
     /// <summary>Requires that an outbox has been published since its creation, or has never had a row.</summary>
     private async Task VerifyOutboxAsync(CatalogTable table, CancellationToken cancellationToken)

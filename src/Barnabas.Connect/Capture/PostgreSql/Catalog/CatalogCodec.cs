@@ -15,6 +15,9 @@ internal static class CatalogCodec
     // "SCHEMA"."TABLE": the columns of each former key, with an empty field after each key.
     private const string FormerKeysPrefix = "former-keys/";
 
+    // OID: the LSN as a decimal number.
+    private const string OmittedPrefix = "omitted/";
+
     // TABLE/PARTITION: the file node. The table has an entry without a partition, whose value is 0.
     private const string PartitionPrefix = "partition/";
 
@@ -43,12 +46,22 @@ internal static class CatalogCodec
         string? Find(string key) => state.TryGetValue(key, out byte[]? value) ? Decode(value) : null;
 
         ILookup<bool, Entry> partitions = Select(PartitionPrefix).ToLookup(entry => entry.Key.EndsWith('/'));
+        ImmutableDictionary<TableName, TableBinding> tables = Select(TablePrefix)
+            .ToImmutableDictionary(
+                entry => ParseName(entry.Key),
+                entry => ParseBinding(Decode(entry.Value), Find(FormerKeysPrefix + entry.Key) ?? "")
+            );
         return new CatalogImage
         {
-            Tables = Select(TablePrefix)
-                .ToImmutableDictionary(
-                    entry => ParseName(entry.Key),
-                    entry => ParseBinding(Decode(entry.Value), Find(FormerKeysPrefix + entry.Key) ?? "")
+            Tables = tables,
+
+            // An earlier release marks an omission only by removing the membership from each name of the table.
+            Omissions = tables
+                .Values.GroupBy(table => table.Oid)
+                .Where(names => names.All(table => table.Membership is null))
+                .ToImmutableDictionary(names => names.Key, _ => 0UL)
+                .SetItems(
+                    Select(OmittedPrefix).ToDictionary(entry => ParseOid(entry.Key), entry => ulong.Parse(entry.Value, provider: null))
                 ),
             PartitionedTables = [.. partitions[true].Select(entry => ParseOid(entry.Key[..^1]))],
             Partitions = partitions[false]
@@ -94,6 +107,7 @@ internal static class CatalogCodec
         }
 
         WritePart(before.Tables, after.Tables, table => EncodeTable(SqlText.Quote(table.Key), table.Value));
+        WritePart(before.Omissions, after.Omissions, lsn => lsn.Value == 0 ? [] : [Encode(OmittedPrefix + lsn.Key, $"{lsn.Value}")]);
         WritePart(before.PartitionedTables, after.PartitionedTables, oid => [Encode($"{PartitionPrefix}{oid}/", "0")]);
         WritePart(before.Partitions, after.Partitions, partition => EncodePartition(GetKey(partition.Key), partition.Value));
         WritePart(before.Streamed, after.Streamed, item =>

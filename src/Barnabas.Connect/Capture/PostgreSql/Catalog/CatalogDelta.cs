@@ -20,6 +20,9 @@ internal enum CatalogChangeKind
     /// <summary>A table is not known to have been in the publication without a gap. One of the kinds above precedes this one.</summary>
     Joined,
 
+    /// <summary>A listed table has changed under an unselected name. This replaces <see cref="Joined"/>.</summary>
+    Omitted,
+
     /// <summary>A table has a new partition.</summary>
     Attached,
 
@@ -73,10 +76,15 @@ internal static class CatalogDelta
                 yield return new(kind.Value, table.Oid);
             }
 
-            if (!memberships[table.Oid].Contains(table.Membership))
+            if (!memberships[table.Oid].Contains(table.Membership) && !before.Omissions.ContainsKey(table.Oid))
             {
                 yield return new(CatalogChangeKind.Joined, table.Oid);
             }
+        }
+
+        foreach (uint oid in before.Omissions.Keys.Where(oid => !after.Omissions.ContainsKey(oid)))
+        {
+            yield return new(CatalogChangeKind.Omitted, oid);
         }
     }
 

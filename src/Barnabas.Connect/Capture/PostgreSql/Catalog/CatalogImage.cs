@@ -59,6 +59,12 @@ internal sealed record CatalogImage
     /// <summary>The last table of each name that was ever listed. An entry outlasts its table, as the topic does.</summary>
     public ImmutableDictionary<TableName, TableBinding> Tables { get; init; } = [];
 
+    /// <summary>
+    /// The known tables whose changes the stream has omitted since they were last listed. Each has the commit LSN at which the stream last
+    /// described it under an unselected name, or 0 in the state of a release that did not store it.
+    /// </summary>
+    public ImmutableDictionary<uint, ulong> Omissions { get; init; } = [];
+
     /// <summary>The partitioned tables of the last listing, which may have no partitions.</summary>
     public ImmutableHashSet<uint> PartitionedTables { get; init; } = [];
 
@@ -89,6 +95,7 @@ internal sealed record CatalogImage
         this with
         {
             Tables = Tables.SetItems(tables.Select(table => KeyValuePair.Create(table.Name, Bind(table)))),
+            Omissions = Omissions.RemoveRange(tables.Select(table => table.Oid)),
             PartitionedTables = [.. tables.Where(table => table.IsPartitioned).Select(table => table.Oid)],
             Partitions = (
                 from table in tables
@@ -103,15 +110,21 @@ internal sealed record CatalogImage
         };
 
     /// <summary>Returns the image after a table changed under a name that is not selected. Each of its names then lacks changes.</summary>
-    public CatalogImage WithOmittedChanges(uint oid) =>
-        this with
-        {
-            Tables = Tables.SetItems(
-                from entry in Tables
-                where entry.Value.Oid == oid && entry.Value.Membership is not null
-                select KeyValuePair.Create(entry.Key, entry.Value with { Membership = null })
-            ),
-        };
+    public CatalogImage WithOmittedChanges(uint oid, ulong commitLsn)
+    {
+        List<KeyValuePair<TableName, TableBinding>> names = [.. Tables.Where(entry => entry.Value.Oid == oid)];
+        return names.Count == 0
+            ? this
+            : this with
+            {
+                Tables = Tables.SetItems(
+                    from entry in names
+                    where entry.Value.Membership is not null
+                    select KeyValuePair.Create(entry.Key, entry.Value with { Membership = null })
+                ),
+                Omissions = Omissions.SetItem(oid, commitLsn),
+            };
+    }
 
     /// <summary>Returns the image whose history of a table includes a name and some columns.</summary>
     public CatalogImage WithNames(uint oid, TableName name, IEnumerable<CatalogColumn> columns)

@@ -85,6 +85,11 @@ internal sealed class CatalogTracker
             _image = _image with
             {
                 Tables = after.Tables,
+                Omissions = _image.Omissions.RemoveRange(
+                    before
+                        .Omissions.Where(entry => !after.Omissions.ContainsKey(entry.Key) && _image.Omissions.Contains(entry))
+                        .Select(entry => entry.Key)
+                ),
                 PartitionedTables = after.PartitionedTables,
                 Partitions = after.Partitions,
                 Labels = after.Labels,

@@ -137,7 +137,7 @@ internal sealed class ChangeStream(
         uint oid = _described = await description;
         if (relations.Get(oid) is null)
         {
-            catalog.Update(image => image.WithOmittedChanges(oid));
+            catalog.Update(image => image.WithOmittedChanges(oid, _commit.Lsn));
         }
     }
 
