@@ -154,6 +154,29 @@ public sealed class PublicationTests
         Assert.Equal(["Snapshot t"], stream.Run());
     }
 
+    [Theory]
+    [InlineData("DROP TABLE a; GRANT SELECT ON t TO {0}", "Snapshot t")]
+    [InlineData("GRANT SELECT ON t TO {0}", "")]
+    [InlineData("DROP TABLE t", "")]
+    public async Task Partition_lost_while_its_table_is_unreadable_causes_a_snapshot(string sql, string expected)
+    {
+        using var database = new TestDatabase("CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)");
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        database.UseNewUser("REPLICATION");
+        await using var stream = await database.StartAsync();
+        Assert.Equal(
+            ["Insert t (1)"],
+            stream.Run($"{Table} PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t DEFAULT; INSERT INTO t VALUES (1)")
+        );
+        Assert.Empty(await stream.ListAsync());
+
+        stream.Run(string.Format(sql, database.Name));
+        await stream.ListAsync();
+
+        Assert.Equal(expected, string.Join(';', stream.Run()));
+        Assert.DoesNotContain(stream.Checkpoint.State.Keys, key => key.Contains("streamed"));
+    }
+
     [Fact]
     public async Task Empty_partition_that_is_attached_again_causes_a_snapshot_only_if_it_had_rows()
     {

@@ -23,8 +23,10 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
             cancellationToken
         );
 
+        List<StreamedPartition> settled = await FindSettledAsync(visible, tables, cancellationToken);
+
         // The stream can mark each table only once between two listings, which limits the attempts.
-        while (!await TryAdvanceAsync(tables, labels, visible, cancellationToken)) { }
+        while (!await TryAdvanceAsync(tables, labels, settled, cancellationToken)) { }
 
         return tables;
     }
@@ -32,12 +34,12 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
     private async Task<bool> TryAdvanceAsync(
         List<CatalogTable> tables,
         List<EnumLabel> labels,
-        List<StreamedPartition> visible,
+        List<StreamedPartition> settled,
         CancellationToken cancellationToken
     )
     {
         CatalogImage before = scope.Tracker.Image;
-        CatalogImage after = before.WithListing(tables, labels, visible);
+        CatalogImage after = before.WithListing(tables, labels, settled);
         HashSet<CatalogChange> changes = [.. CatalogDelta.Compare(before, after)];
         List<CatalogChange> detached = [.. changes.Where(change => change.Kind == Detached)];
         ulong lsn = detached.Count == 0 ? 0 : await connection.GetWalEndAsync(cancellationToken);
@@ -160,6 +162,31 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
             WHERE age(id) > age(pg_snapshot_xmax(s)::xid) AND NOT EXISTS (SELECT FROM pg_snapshot_xip(s) running WHERE running::xid = id)
             """;
         return streamed.Count == 0 ? [] : [.. (await connection.QueryAsync(sql, cancellationToken)).SelectMany(row => streamed[row[0]])];
+    }
+
+    /// <summary>
+    /// Returns the visible entries that no later listing needs. The stream also delivers the rows of an unlisted table, such as an
+    /// unreadable one, so each of its partitions keeps one entry until the table is listed or dropped.
+    /// </summary>
+    private async Task<List<StreamedPartition>> FindSettledAsync(
+        List<StreamedPartition> visible,
+        List<CatalogTable> tables,
+        CancellationToken cancellationToken
+    )
+    {
+        uint[] unlisted = [.. visible.Select(item => item.Id.Table).Except(tables.Select(table => table.Oid))];
+        if (unlisted.Length == 0)
+        {
+            return visible;
+        }
+
+        string sql = $"SELECT oid FROM pg_class WHERE oid = ANY ({SqlText.OidArray(unlisted)})";
+        HashSet<string> existing = [.. (await connection.QueryAsync(sql, cancellationToken)).Select(row => row[0])];
+        IEnumerable<StreamedPartition> kept = visible
+            .Where(item => existing.Contains($"{item.Id.Table}"))
+            .OrderByDescending(item => item.TransactionId)
+            .DistinctBy(item => item.Id);
+        return [.. visible.Except(kept)];
     }
 
     /// <summary>The LSN distinguishes the interruptions of one outbox, and a replay of the stream finds the same LSN.</summary>

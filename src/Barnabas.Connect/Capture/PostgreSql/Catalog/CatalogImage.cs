@@ -86,11 +86,11 @@ internal sealed record CatalogImage
     /// <summary>Returns the image after a listing.</summary>
     /// <param name="tables">The captured tables.</param>
     /// <param name="labels">The labels that they publish.</param>
-    /// <param name="visible">The entries of <see cref="Streamed"/> whose transactions the listing sees.</param>
+    /// <param name="settled">The entries of <see cref="Streamed"/> that no later listing needs.</param>
     public CatalogImage WithListing(
         IReadOnlyList<CatalogTable> tables,
         IEnumerable<EnumLabel> labels,
-        IEnumerable<StreamedPartition> visible
+        IEnumerable<StreamedPartition> settled
     ) =>
         this with
         {
@@ -105,7 +105,7 @@ internal sealed record CatalogImage
                     new PartitionVersion(partition.FileNode, partition.Attachment)
                 )
             ).ToImmutableDictionary(),
-            Streamed = Streamed.Except(visible),
+            Streamed = Streamed.Except(settled),
             Labels = labels.ToImmutableDictionary(label => label.Oid, label => label.Literal),
         };
 
