@@ -1,6 +1,7 @@
 using System.Text;
 using Barnabas.Broker;
 using Barnabas.Client;
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.Rows;
@@ -108,6 +109,23 @@ public sealed class CatalogTests
 
         Assert.Equal("Interrupted 1, Omitted 1", Compare(before, Plain));
         Assert.Equal(["table/\"public\".\"a\"=1~~id"], Describe(Write(before)));
+    }
+
+    [Fact]
+    public void Partition_has_no_history_until_its_columns_are_read()
+    {
+        var tracker = new CatalogTracker(Write(Start), new WarningLog());
+        var exclusions = new Exclusions(new TableFilter("public.*", null, "public.b.card"), tracker, isResumed: true);
+        var table = Parted with { Columns = [new CatalogColumn(2, "card", true, true, false)] };
+
+        exclusions.Observe(table);
+        Assert.Equal([2u], tracker.Image.Names.Keys);
+        Assert.Equal([20u], exclusions.FindUnnumbered(table));
+
+        exclusions.AddNames(20, table.Name, [new CatalogColumn(3, "card", true, true, false)]);
+        exclusions.Observe(table with { Name = new TableName("public", "c") });
+        Assert.Empty(exclusions.FindUnnumbered(table));
+        Assert.Contains("names/20=2~public~b~public~c~3~card", Describe(Write(tracker.Image)));
     }
 
     [Fact]

@@ -65,7 +65,13 @@ internal sealed class Exclusions
             )
             {
                 AddNames(table.Oid, table.Name, table.Columns);
-                table.Partitions.ToList().ForEach(partition => AddNames(partition.Oid, table.Name, []));
+
+                // The others get the name together with their columns, because the stream may store the image while those are read.
+                foreach (Partition partition in table.Partitions.Where(partition => IsNumbered(partition, table)))
+                {
+                    AddNames(partition.Oid, table.Name, []);
+                }
+
                 InheritColumnNames(table.Oid, table.Name, [.. table.Columns.Select(column => column.Name)]);
                 _origins[table.Oid] = table;
             }
@@ -76,8 +82,7 @@ internal sealed class Exclusions
     public List<uint> FindUnnumbered(CatalogTable table) =>
         [
             .. from partition in table.Partitions
-            let history = Histories.GetValueOrDefault(partition.Oid)
-            where history is not null && table.Columns.Any(column => !history.Columns.Any(known => known.Name == column.Name))
+            where (Histories.ContainsKey(table.Oid) || Histories.ContainsKey(partition.Oid)) && !IsNumbered(partition, table)
             select partition.Oid,
         ];
 
@@ -145,6 +150,10 @@ internal sealed class Exclusions
             }
         }
     }
+
+    private bool IsNumbered(Partition partition, CatalogTable table) =>
+        Histories.GetValueOrDefault(partition.Oid) is { } history
+        && table.Columns.All(column => history.Columns.Any(known => known.Name == column.Name));
 
     private void InheritFromPartition(CatalogTable table, Partition partition)
     {
