@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Runtime;
 using Barnabas.Connect.Tests.Databases;
 using Barnabas.Shared;
@@ -158,6 +159,32 @@ public sealed class HiddenColumnTests
 
         await capture.DowngradeStateAsync();
         Assert.Contains("users.crad", await capture.FailAsync());
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(10)]
+    public async Task Rule_for_the_last_name_hides_the_first(int renames)
+    {
+        using var database = new PostgreSql.TestDatabase("CREATE TABLE t (id int PRIMARY KEY, c0 text)");
+        database.Settings = database.Settings with { Tables = new TableFilter("public.t", null, "public.t.c0") };
+        await using var first = await database.StartAsync();
+        await first.ListAsync();
+        var early = first.Checkpoint;
+        first.Run($"INSERT INTO t VALUES (1, '{Secret}')");
+        for (var i = 0; i < renames; i++)
+        {
+            first.Run($"ALTER TABLE t RENAME c{i} TO c{i + 1}");
+            await first.ListAsync();
+        }
+
+        await first.DisposeAsync();
+
+        // The listings are ahead of the stream.
+        database.Settings = database.Settings with { Tables = new TableFilter("public.t", null, $"public.t.c{renames}") };
+        await using var second = await PostgreSql.TestStream.StartAsync(database, early with { State = first.Checkpoint.State });
+        await second.ListAsync();
+        Assert.DoesNotContain(Secret, Assert.Single(second.Run()));
     }
 
     private static void Configure(LiveCapture capture, string lines) =>

@@ -187,10 +187,11 @@ internal sealed class Exclusions
         string[] unseen = [.. columns.Except(known.Select(column => column.Name))];
         foreach (IGrouping<int, string> history in known.GroupBy(column => column.Number, column => column.Name))
         {
-            foreach ((string from, string to) in history.Zip(history.Skip(1)))
+            // A rename passes on all former names. The last name collects them on the way forward, and the others on the way back.
+            string[] path = [.. history, .. history.Reverse().Skip(1)];
+            foreach ((string from, string to) in path.Zip(path.Skip(1)))
             {
                 _former.RenameColumn(table, from, to);
-                _former.RenameColumn(table, to, from);
             }
 
             // A name that no listing has seen may belong to any column that is missing, or whose name another column has had.
