@@ -131,6 +131,24 @@ public sealed class OutboxCaptureTests
         }
     }
 
+    [Theory]
+    [InlineData("outbox2", "outbox2", "")]
+    [InlineData("outbox2", "outbox", "")]
+    [InlineData("plain", "outbox", "Snapshot outbox")]
+    public async Task Rename_of_an_outbox_to_a_selected_name_does_not_stop_the_capture(string name, string lastName, string expected)
+    {
+        using var database = new PostgreSql.TestDatabase(Create);
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.outbox.*");
+        await using var stream = await database.StartAsync();
+        await stream.ListAsync();
+        var back = name == lastName ? "" : $"ALTER TABLE {name} RENAME TO {lastName}";
+
+        Assert.Equal(2, stream.Run($"ALTER TABLE outbox RENAME TO {name}; {Event.Replace("outbox", name)} {back}").Length);
+
+        Assert.Equal([lastName], await stream.ListAsync());
+        Assert.Equal(expected, string.Join(';', stream.Run()));
+    }
+
     [Fact]
     public async Task Timestamp_that_the_topic_would_reject_becomes_the_processing_time()
     {

@@ -81,13 +81,13 @@ public sealed class CatalogTests
         var tracker = new CatalogTracker(Write(Start), new WarningLog());
         var before = tracker.Image;
         tracker.Update(image => image.WithOmittedChanges(1, 800));
-        Assert.False(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
+        Assert.False(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], [], []));
 
         // The other changes of the stream neither reject a listing nor get lost.
         before = tracker.Image;
         tracker.Update(image => image.WithOmittedChanges(1, 800).WithOmittedChanges(9, 800).WithNames(1, Plain.Name, []));
         tracker.ObservePartition(new StreamedPartition(500, new PartitionId(2, 21)), 0);
-        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
+        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], [], []));
         Assert.Equal((1, 1, 0), (tracker.Image.Names.Count, tracker.Image.Streamed.Count, tracker.Image.Partitions.Count));
     }
 
@@ -98,7 +98,7 @@ public sealed class CatalogTests
         var before = tracker.Image;
         tracker.Update(image => image.WithOmittedChanges(1, 900));
 
-        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], []));
+        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], [], []));
         Assert.Equal("Omitted 1", Compare(tracker.Image, Plain));
     }
 
@@ -129,11 +129,27 @@ public sealed class CatalogTests
     }
 
     [Fact]
+    public void Change_under_a_former_name_needs_no_snapshot_if_the_snapshot_of_the_new_name_covers_it()
+    {
+        var renamed = CreateTable(1, "c");
+        var tracker = new CatalogTracker(Write(Start), new WarningLog());
+        Assert.True(
+            tracker.TryAdvance(tracker.Image, tracker.Image.WithListing([renamed], [], []), [], [], new() { [renamed.Name] = 800 })
+        );
+
+        tracker.ObserveName(1, Plain.Name, 799, _ => false);
+        Assert.Equal("", Compare(tracker.Image, renamed));
+        tracker.ObserveName(1, Plain.Name, 800, _ => false);
+        Assert.Equal("Interrupted 1", Compare(tracker.Image, renamed));
+    }
+
+    [Fact]
     public void Every_part_has_its_stored_form()
     {
         string[] stored =
         [
             "attached-partition/2/20=700 701",
+            "diverted/\"public\".\"a\"=1",
             "enum-label/30='x'",
             "former-keys/\"public\".\"a\"=x~y~~id~",
             "names/1=2~public~old~public~a~2~card~2~pan",
@@ -151,7 +167,12 @@ public sealed class CatalogTests
             .WithOmittedChanges(2, 800)
             .WithNames(1, new TableName("public", "old"), [new CatalogColumn(2, "card", true, true, false)])
             .WithNames(1, Plain.Name, [new CatalogColumn(2, "pan", true, true, false)]);
-        image = image with { Streamed = [new(500, new PartitionId(2, 21))], ValidatedLsns = image.ValidatedLsns.Add("theirs", 23456) };
+        image = image with
+        {
+            Diverted = [Plain.Name],
+            Streamed = [new(500, new PartitionId(2, 21))],
+            ValidatedLsns = image.ValidatedLsns.Add("theirs", 23456),
+        };
 
         Assert.Equal(stored, Describe(Write(image)));
         Assert.Equal(stored, Describe(Write(CatalogCodec.Read(Parse([.. stored, "slot=-", "former-names/public/a=0"])))));

@@ -177,6 +177,28 @@ public sealed class PublicationTests
         Assert.DoesNotContain(stream.Checkpoint.State.Keys, key => key.Contains("streamed"));
     }
 
+    [Theory]
+    [InlineData("ALTER TABLE t RENAME TO u;", "ALTER TABLE u RENAME TO t", "Snapshot t")]
+    [InlineData(
+        "ALTER TABLE u RENAME TO v; ALTER TABLE t RENAME TO u;",
+        "ALTER TABLE u RENAME TO t; ALTER TABLE v RENAME TO u",
+        "Snapshot t;Snapshot u"
+    )]
+    public async Task Rows_under_another_selected_name_cause_a_snapshot(string away, string back, string expected)
+    {
+        using var database = new TestDatabase(Table + (away.Contains("TO v") ? "; CREATE TABLE u (id int PRIMARY KEY)" : ""));
+        await using var first = await database.StartAsync();
+        await first.ListAsync();
+        Assert.Equal(["Insert u (1)"], first.Run($"{away} INSERT INTO u VALUES (1); {back}"));
+        await first.DisposeAsync();
+
+        await using var second = await TestStream.StartAsync(database, first.Checkpoint);
+        await second.ListAsync();
+        Assert.Equal(expected, string.Join(';', second.Run()));
+        await second.ListAsync();
+        Assert.Empty(second.Run());
+    }
+
     [Fact]
     public async Task Empty_partition_that_is_attached_again_causes_a_snapshot_only_if_it_had_rows()
     {

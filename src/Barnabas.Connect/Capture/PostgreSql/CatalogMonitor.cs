@@ -42,7 +42,11 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
         CatalogImage after = before.WithListing(tables, labels, settled);
         HashSet<CatalogChange> changes = [.. CatalogDelta.Compare(before, after)];
         List<CatalogChange> detached = [.. changes.Where(change => change.Kind == Detached)];
-        ulong lsn = detached.Count == 0 ? 0 : await connection.GetWalEndAsync(cancellationToken);
+        HashSet<uint> read =
+        [
+            .. changes.Where(change => change.Kind is Added or Renamed or Replaced or Interrupted).Select(change => change.Oid),
+        ];
+        ulong lsn = detached.Count + read.Count == 0 ? 0 : await connection.GetWalEndAsync(cancellationToken);
         HashSet<uint> relabeled =
         [
             .. labels.Where(label => changes.Contains(new(LabelRenamed, label.Oid))).SelectMany(label => label.Tables),
@@ -89,7 +93,8 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
             before,
             after,
             reactions,
-            detached.ToDictionary(change => new PartitionId(change.Oid, change.Partition), _ => lsn)
+            detached.ToDictionary(change => new PartitionId(change.Oid, change.Partition), _ => lsn),
+            tables.Where(table => read.Contains(table.Oid)).ToDictionary(table => table.Name, _ => lsn)
         );
     }
 

@@ -96,7 +96,8 @@ internal sealed class PostgreSqlSession : ISourceSession
         PartitionRoots? roots = _settings.Source.Publication is null ? null : new(_connection, _scope, _settings, _names.Slot, _warnings);
         await (roots?.StartAsync(cancellationToken) ?? Task.CompletedTask);
         var relations = new RelationCache(_connection, _scope, roots) { NeedsDefaults = _settings.Output.HasSchemas };
-        await RunDecodingAsync(new ChangeStream(_wal, relations, _scope.Tracker, sink, _warnings, _start).RunAsync(cancellationToken));
+        var stream = new ChangeStream(_wal, relations, _scope.Tracker, _settings.Output.IsOutbox, sink, _warnings, _start);
+        await RunDecodingAsync(stream.RunAsync(cancellationToken));
     }
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);

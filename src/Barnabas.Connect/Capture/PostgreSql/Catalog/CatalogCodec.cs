@@ -18,6 +18,9 @@ internal static class CatalogCodec
     // OID: the LSN as a decimal number.
     private const string OmittedPrefix = "omitted/";
 
+    // "SCHEMA"."TABLE": 1.
+    private const string DivertedPrefix = "diverted/";
+
     // TABLE/PARTITION: the file node. The table has an entry without a partition, whose value is 0.
     private const string PartitionPrefix = "partition/";
 
@@ -63,6 +66,7 @@ internal static class CatalogCodec
                 .SetItems(
                     Select(OmittedPrefix).ToDictionary(entry => ParseOid(entry.Key), entry => ulong.Parse(entry.Value, provider: null))
                 ),
+            Diverted = [.. Select(DivertedPrefix).Select(entry => ParseName(entry.Key))],
             PartitionedTables = [.. partitions[true].Select(entry => ParseOid(entry.Key[..^1]))],
             Partitions = partitions[false]
                 .ToImmutableDictionary(
@@ -108,6 +112,7 @@ internal static class CatalogCodec
 
         WritePart(before.Tables, after.Tables, table => EncodeTable(SqlText.Quote(table.Key), table.Value));
         WritePart(before.Omissions, after.Omissions, lsn => lsn.Value == 0 ? [] : [Encode(OmittedPrefix + lsn.Key, $"{lsn.Value}")]);
+        WritePart(before.Diverted, after.Diverted, name => [Encode(DivertedPrefix + SqlText.Quote(name), "1")]);
         WritePart(before.PartitionedTables, after.PartitionedTables, oid => [Encode($"{PartitionPrefix}{oid}/", "0")]);
         WritePart(before.Partitions, after.Partitions, partition => EncodePartition(GetKey(partition.Key), partition.Value));
         WritePart(before.Streamed, after.Streamed, item =>

@@ -14,7 +14,7 @@ internal enum CatalogChangeKind
     /// <summary>A table has the name of another table.</summary>
     Replaced,
 
-    /// <summary>A table has its former name, but was unpublished or changed under an unselected name in between.</summary>
+    /// <summary>A table has its former name, but was unpublished or changed under another name in between.</summary>
     Interrupted,
 
     /// <summary>A table is not known to have been in the publication without a gap. One of the kinds above precedes this one.</summary>
@@ -69,6 +69,7 @@ internal static class CatalogDelta
                 null => memberships.Contains(table.Oid) ? CatalogChangeKind.Renamed : CatalogChangeKind.Added,
                 var old when old.Oid != table.Oid => CatalogChangeKind.Replaced,
                 var old when old.Membership != table.Membership => CatalogChangeKind.Interrupted,
+                _ when before.Diverted.Contains(name) && !after.Diverted.Contains(name) => CatalogChangeKind.Interrupted,
                 _ => null,
             };
             if (kind is not null)

@@ -65,6 +65,9 @@ internal sealed record CatalogImage
     /// </summary>
     public ImmutableDictionary<uint, ulong> Omissions { get; init; } = [];
 
+    /// <summary>The names whose table has changed under another selected name, or under which another table has changed.</summary>
+    public ImmutableHashSet<TableName> Diverted { get; init; } = [];
+
     /// <summary>The partitioned tables of the last listing, which may have no partitions.</summary>
     public ImmutableHashSet<uint> PartitionedTables { get; init; } = [];
 
@@ -96,6 +99,7 @@ internal sealed record CatalogImage
         {
             Tables = Tables.SetItems(tables.Select(table => KeyValuePair.Create(table.Name, Bind(table)))),
             Omissions = Omissions.RemoveRange(tables.Select(table => table.Oid)),
+            Diverted = Diverted.Except(tables.Select(table => table.Name)),
             PartitionedTables = [.. tables.Where(table => table.IsPartitioned).Select(table => table.Oid)],
             Partitions = (
                 from table in tables

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 
@@ -19,6 +20,12 @@ internal sealed class CatalogTracker
 
     // The end of the WAL when a listing first lacked a partition. The snapshot of that listing covers the earlier changes.
     private readonly Dictionary<PartitionId, ulong> _removalLsns = [];
+
+    // The end of the WAL when a listing last caused a snapshot of a name, which covers the earlier changes under other names.
+    private readonly Dictionary<TableName, ulong> _snapshotLsns = [];
+
+    // The names of each OID, so that a Relation message does not scan all tables.
+    private (ImmutableDictionary<TableName, TableBinding> Tables, ILookup<uint, TableName> Names)? _index;
     private volatile CatalogImage _image;
     private CatalogImage _stored;
     private Action<string, byte[]?>? _setState;
@@ -61,17 +68,44 @@ internal sealed class CatalogTracker
                 }
         );
 
+    /// <summary>Notes that a transaction has changed a table under a selected name, which may not be its listed name.</summary>
+    /// <param name="oid">The table.</param>
+    /// <param name="name">Its name in the transaction.</param>
+    /// <param name="commitLsn">The commit of the transaction.</param>
+    /// <param name="isOutbox">Recognizes the outboxes, whose events select their topics regardless of the table's name.</param>
+    public void ObserveName(uint oid, TableName name, ulong commitLsn, Func<TableName, bool> isOutbox)
+    {
+        lock (Lock)
+        {
+            if (_index?.Tables != _image.Tables)
+            {
+                _index = (_image.Tables, _image.Tables.ToLookup(entry => entry.Value.Oid, entry => entry.Key));
+            }
+
+            List<TableName> names = [.. _index!.Value.Names[oid].Where(other => other != name && !(isOutbox(other) && isOutbox(name)))];
+            if (_image.Tables.TryGetValue(name, out TableBinding? owner) && owner.Oid != oid && !isOutbox(name))
+            {
+                names.Add(name);
+            }
+
+            names.RemoveAll(other => commitLsn < _snapshotLsns.GetValueOrDefault(other));
+            _image = names.Count == 0 ? _image : _image with { Diverted = _image.Diverted.Union(names) };
+        }
+    }
+
     /// <summary>Accepts a listing, unless the stream has omitted changes of a table since the comparison.</summary>
     /// <param name="before">The image with which the listing was compared.</param>
     /// <param name="after">The image that resulted from the listing.</param>
     /// <param name="reactions">The reactions to their differences.</param>
     /// <param name="removals">The detached partitions, each with an LSN that follows the listing.</param>
+    /// <param name="snapshots">The names that are read because of the listing, each with such an LSN.</param>
     /// <returns>False if the caller must compare again.</returns>
     public bool TryAdvance(
         CatalogImage before,
         CatalogImage after,
         List<CatalogReaction> reactions,
-        Dictionary<PartitionId, ulong> removals
+        Dictionary<PartitionId, ulong> removals,
+        Dictionary<TableName, ulong> snapshots
     )
     {
         lock (Lock)
@@ -90,6 +124,7 @@ internal sealed class CatalogTracker
                         .Omissions.Where(entry => !after.Omissions.ContainsKey(entry.Key) && _image.Omissions.Contains(entry))
                         .Select(entry => entry.Key)
                 ),
+                Diverted = _image.Diverted.Except(before.Diverted.Except(after.Diverted)),
                 PartitionedTables = after.PartitionedTables,
                 Partitions = after.Partitions,
                 Labels = after.Labels,
@@ -99,6 +134,11 @@ internal sealed class CatalogTracker
             foreach ((PartitionId id, ulong lsn) in removals)
             {
                 _removalLsns[id] = lsn;
+            }
+
+            foreach ((TableName name, ulong lsn) in snapshots)
+            {
+                _snapshotLsns[name] = lsn;
             }
 
             return true;

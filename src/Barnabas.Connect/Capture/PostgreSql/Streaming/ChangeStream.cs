@@ -10,6 +10,7 @@ internal sealed class ChangeStream(
     WalConnection wal,
     RelationCache relations,
     CatalogTracker catalog,
+    Func<TableName, bool> isOutbox,
     IChangeSink sink,
     WarningLog warnings,
     LsnPosition start
@@ -135,7 +136,11 @@ internal sealed class ChangeStream(
     private async ValueTask DescribeAsync(Task<uint> description)
     {
         uint oid = _described = await description;
-        if (relations.Get(oid) is null)
+        if (relations.Get(oid) is { } relation)
+        {
+            catalog.ObserveName(relation.Root?.Table.Oid ?? oid, relation.Table.Name, _commit.Lsn, isOutbox);
+        }
+        else
         {
             catalog.Update(image => image.WithOmittedChanges(oid, _commit.Lsn));
         }
