@@ -27,12 +27,12 @@ public sealed class CatalogTests
         Assert.Equal("", Compare(Start, Parted));
         Assert.Equal("", Compare(Start, WithKey(Plain, "other"), Parted));
         Assert.Equal("Added 3, Joined 3", Compare(Start, Plain, Parted, CreateTable(3, "c")));
-        Assert.Equal("Renamed 1", Compare(Start, CreateTable(1, "c"), Parted));
+        Assert.Equal("Added 1", Compare(Start, CreateTable(1, "c"), Parted));
         Assert.Equal("Replaced 3, Joined 3", Compare(Start, CreateTable(3, "a"), Parted));
         Assert.Equal("Replaced 1, Replaced 2", Compare(Start, Plain with { Name = Parted.Name }, Parted with { Name = Plain.Name }));
         Assert.Equal("Interrupted 1, Joined 1", Compare(Start, Plain with { Membership = 7 }, Parted));
         Assert.Equal("Interrupted 1, Omitted 1", Compare(Start.WithOmittedChanges(1, 800), Plain, Parted));
-        Assert.Equal("Renamed 1, Omitted 1", Compare(Start.WithOmittedChanges(1, 800), CreateTable(1, "c"), Parted));
+        Assert.Equal("Added 1, Omitted 1", Compare(Start.WithOmittedChanges(1, 800), CreateTable(1, "c"), Parted));
         Assert.Equal("", Compare(Start.WithOmittedChanges(1, 800), Parted));
     }
 
@@ -267,6 +267,7 @@ public sealed class CatalogTests
             ", ",
             CatalogDelta
                 .Compare(before, after)
+                .OrderBy(change => (change.Oid, change.Partition, change.Kind))
                 .Select(change => $"{change.Kind} {change.Oid}{(change.Partition == 0 ? "" : $"/{change.Partition}")}")
         );
 

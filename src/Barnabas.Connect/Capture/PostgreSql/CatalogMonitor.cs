@@ -40,12 +40,9 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
     {
         CatalogImage before = scope.Tracker.Image;
         CatalogImage after = before.WithListing(tables, labels, settled);
-        HashSet<CatalogChange> changes = [.. CatalogDelta.Compare(before, after)];
+        HashSet<CatalogChange> changes = CatalogDelta.Compare(before, after);
         List<CatalogChange> detached = [.. changes.Where(change => change.Kind == Detached)];
-        HashSet<uint> read =
-        [
-            .. changes.Where(change => change.Kind is Added or Renamed or Replaced or Interrupted).Select(change => change.Oid),
-        ];
+        HashSet<uint> read = [.. changes.Where(change => change.Kind is Added or Replaced or Interrupted).Select(change => change.Oid)];
         ulong lsn = detached.Count + read.Count == 0 ? 0 : await connection.GetWalEndAsync(cancellationToken);
         HashSet<uint> relabeled =
         [
@@ -67,7 +64,7 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
             }
 
             // The pipeline reads a new name anyway. Under snapshot=never, the request warns about the rows that precede its publication.
-            if (Has(Replaced) || (!settings.TakesSnapshots && (Has(Added) || Has(Renamed))))
+            if (Has(Replaced) || (!settings.TakesSnapshots && Has(Added)))
             {
                 reactions.Add(new(table.Name, SnapshotCause.TableReplaced));
             }

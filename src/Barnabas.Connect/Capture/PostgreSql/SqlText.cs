@@ -14,4 +14,7 @@ internal static class SqlText
 
     /// <summary>Returns an array of object identifiers (OIDs).</summary>
     public static string OidArray(IEnumerable<uint> oids) => $"'{{{string.Join(',', oids)}}}'::oid[]";
+
+    /// <summary>Returns the OID that a decimal text contains.</summary>
+    public static uint ParseOid(string text) => uint.Parse(text, provider: null);
 }

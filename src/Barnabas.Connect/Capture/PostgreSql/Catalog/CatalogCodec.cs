@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using static Barnabas.Connect.Capture.PostgreSql.SqlText;
 using Entry = (string Key, byte[] Value);
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
@@ -110,9 +111,9 @@ internal static class CatalogCodec
             }
         }
 
-        WritePart(before.Tables, after.Tables, table => EncodeTable(SqlText.Quote(table.Key), table.Value));
+        WritePart(before.Tables, after.Tables, table => EncodeTable(Quote(table.Key), table.Value));
         WritePart(before.Omissions, after.Omissions, lsn => lsn.Value == 0 ? [] : [Encode(OmittedPrefix + lsn.Key, $"{lsn.Value}")]);
-        WritePart(before.Diverted, after.Diverted, name => [Encode(DivertedPrefix + SqlText.Quote(name), "1")]);
+        WritePart(before.Diverted, after.Diverted, name => [Encode(DivertedPrefix + Quote(name), "1")]);
         WritePart(before.PartitionedTables, after.PartitionedTables, oid => [Encode($"{PartitionPrefix}{oid}/", "0")]);
         WritePart(before.Partitions, after.Partitions, partition => EncodePartition(GetKey(partition.Key), partition.Value));
         WritePart(before.Streamed, after.Streamed, item =>
@@ -179,6 +180,4 @@ internal static class CatalogCodec
         string[] oids = text.Split('/');
         return new PartitionId(ParseOid(oids[0]), ParseOid(oids[1]));
     }
-
-    private static uint ParseOid(string text) => uint.Parse(text, provider: null);
 }

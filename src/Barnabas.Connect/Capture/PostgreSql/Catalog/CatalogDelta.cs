@@ -5,11 +5,8 @@ namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 /// <summary>The changes of the catalog that PostgreSQL does not publish.</summary>
 internal enum CatalogChangeKind
 {
-    /// <summary>An unknown table has a name that no listing had.</summary>
+    /// <summary>A new or renamed table has a name that no listing had.</summary>
     Added,
-
-    /// <summary>A known table has a name that no listing had.</summary>
-    Renamed,
 
     /// <summary>A table has the name of another table.</summary>
     Replaced,
@@ -48,16 +45,9 @@ internal readonly record struct CatalogChange(CatalogChangeKind Kind, uint Oid, 
 /// <summary>Compares two images of the catalog. Stateless.</summary>
 internal static class CatalogDelta
 {
-    /// <summary>Returns the changes that a listing has found, ordered by OID, partition and kind.</summary>
-    public static List<CatalogChange> Compare(CatalogImage before, CatalogImage after) =>
-        [
-            .. CompareTables(before, after)
-                .Concat(ComparePartitions(before, after))
-                .Concat(CompareLabels(before, after))
-                .OrderBy(change => change.Oid)
-                .ThenBy(change => change.Partition)
-                .ThenBy(change => change.Kind),
-        ];
+    /// <summary>Returns the changes that a listing has found.</summary>
+    public static HashSet<CatalogChange> Compare(CatalogImage before, CatalogImage after) =>
+        [.. CompareTables(before, after), .. ComparePartitions(before, after), .. CompareLabels(before, after)];
 
     private static IEnumerable<CatalogChange> CompareTables(CatalogImage before, CatalogImage after)
     {
@@ -66,7 +56,7 @@ internal static class CatalogDelta
         {
             CatalogChangeKind? kind = before.Tables.GetValueOrDefault(name) switch
             {
-                null => memberships.Contains(table.Oid) ? CatalogChangeKind.Renamed : CatalogChangeKind.Added,
+                null => CatalogChangeKind.Added,
                 var old when old.Oid != table.Oid => CatalogChangeKind.Replaced,
                 var old when old.Membership != table.Membership => CatalogChangeKind.Interrupted,
                 _ when before.Diverted.Contains(name) && !after.Diverted.Contains(name) => CatalogChangeKind.Interrupted,

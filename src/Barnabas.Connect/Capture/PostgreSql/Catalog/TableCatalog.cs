@@ -3,6 +3,7 @@ using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using static Barnabas.Connect.Capture.PostgreSql.SqlText;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 
@@ -12,7 +13,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 /// </summary>
 internal sealed class TableCatalog(QueryConnection connection, CatalogScope scope)
 {
-    private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {SqlText.Literal(scope.Publication)})";
+    private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {Literal(scope.Publication)})";
 
     // Column lists and row filters exist from PostgreSQL 15, and generated columns can be published from 18.
     private string IsPublishedSql =>
@@ -147,7 +148,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             $"""
             WITH RECURSIVE used (relation, name, oid) AS (
                 SELECT attrelid, attname, atttypid FROM pg_attribute
-                WHERE attrelid = ANY ({SqlText.OidArray(byOid.Keys)}) AND atttypid >= 16384
+                WHERE attrelid = ANY ({OidArray(byOid.Keys)}) AND atttypid >= 16384
                 UNION
                 SELECT relation, name, part.oid FROM used JOIN pg_type t USING (oid), LATERAL (
                     VALUES (typbasetype), (typelem)
@@ -164,7 +165,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             where !scope.Filter.ExcludesColumn(table.Name, row[1]) || table.Key.Any(part => part.Name == row[1])
             select (Type: ParseOid(row[2]), table.Oid)
         ).ToLookup(use => use.Type, use => use.Oid);
-        string types = SqlText.OidArray(users.Select(type => type.Key));
+        string types = OidArray(users.Select(type => type.Key));
         string sql = $"SELECT oid, quote_literal(enumlabel), enumtypid FROM pg_enum WHERE enumtypid = ANY ({types})";
         List<string[]> labels = users.Count == 0 ? [] : await connection.QueryAsync(sql, cancellationToken);
         return labels.ConvertAll(row => new EnumLabel(ParseOid(row[0]), row[1], users[ParseOid(row[2])]));
@@ -183,7 +184,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     public Task<string> GetFingerprintAsync(IEnumerable<CatalogTable> tables, CancellationToken cancellationToken) =>
         connection.QueryValueAsync(
             $"""
-            {WithPartitions(SqlText.OidArray(tables.Select(table => table.Oid)))}
+            {WithPartitions(OidArray(tables.Select(table => table.Oid)))}
             SELECT sha256(textsend(string_agg(
                 (c.oid, c.relfilenode, c.relnamespace, c.relname, a.attname, a.atttypid, a.atttypmod)::text, '' ORDER BY c.oid, a.attnum)))
             FROM tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
@@ -200,8 +201,6 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                 FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
                 WHERE c.relispartition)
             """;
-
-    private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
     /// <summary>Returns SQL for a field of the catalog row that puts the table of a column in the publication.</summary>
     private string GetMemberSql(string field, string type) =>
@@ -225,7 +224,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                     NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin
                         AND (s.cmin = a.cmin OR EXISTS (SELECT FROM pg_attrdef d
                             WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum AND d.xmin = a.xmin AND d.cmin = a.cmin)))
-                FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
+                FROM pg_attribute a WHERE attrelid = ANY ({OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
                 """,
                 cancellationToken
             )
@@ -248,7 +247,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             await connection.QueryAsync(
                 $"""
                 WITH RECURSIVE ancestors (child, oid) AS (
-                    SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({SqlText.OidArray(oids)})
+                    SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({OidArray(oids)})
                     UNION SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestors.oid)
                 SELECT child, n.nspname, c.relname, c.oid
                 FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -274,7 +273,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
 
     private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancellationToken)
     {
-        string oids = SqlText.OidArray(wanted);
+        string oids = OidArray(wanted);
         string bySchema =
             connection.Version.Major < 15
                 ? "NULL"

@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
+using static Barnabas.Connect.Capture.PostgreSql.SqlText;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 
@@ -31,7 +32,7 @@ internal sealed class TypeCatalog(QueryConnection connection)
                 typdelim, scale(0::money::numeric), typtype = 'e', typname
             FROM pg_type WHERE oid = {oid} OR oid = (
                 SELECT oid FROM pg_type
-                WHERE typnamespace = 'pg_catalog'::regnamespace AND typname = {SqlText.Literal(baseName ?? "")})
+                WHERE typnamespace = 'pg_catalog'::regnamespace AND typname = {Literal(baseName ?? "")})
             ORDER BY oid <> {oid}
             """,
             cancellationToken
@@ -84,8 +85,6 @@ internal sealed class TypeCatalog(QueryConnection connection)
     private static Column DescribeTime(ColumnType type, int modifier) => new("", type) { Scale = modifier < 0 ? 6 : modifier };
 
     private static int ParseInt(string text) => int.Parse(text, CultureInfo.InvariantCulture);
-
-    private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
     private async Task<ServerType> CreateAsync(string[] row, int modifier, CancellationToken cancellationToken)
     {
