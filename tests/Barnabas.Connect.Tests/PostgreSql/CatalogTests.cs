@@ -66,6 +66,10 @@ public sealed class CatalogTests
         Assert.Equal("LabelRenamed 30", Describe(Start, Start.WithListing([Parted], [new(30, "'y'", [1]), new(31, "'x'", [1])], [])));
 
     [Fact]
+    public void Equal_listing_keeps_every_part_of_the_image() =>
+        Assert.True(Start == Start.WithListing([Plain, Parted], [new(30, "'x'", [1])], []));
+
+    [Fact]
     public void Name_keeps_its_latest_keys_across_a_replacement()
     {
         var image = Enumerable

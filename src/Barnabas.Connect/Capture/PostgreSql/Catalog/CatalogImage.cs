@@ -97,20 +97,25 @@ internal sealed record CatalogImage
     ) =>
         this with
         {
-            Tables = Tables.SetItems(tables.Select(table => KeyValuePair.Create(table.Name, Bind(table)))),
+            Tables = Tables.SetItems(
+                tables.Select(table => KeyValuePair.Create(table.Name, Bind(table))).Where(entry => !Tables.Contains(entry))
+            ),
             Omissions = Omissions.RemoveRange(tables.Select(table => table.Oid)),
             Diverted = Diverted.Except(tables.Select(table => table.Name)),
-            PartitionedTables = [.. tables.Where(table => table.IsPartitioned).Select(table => table.Oid)],
-            Partitions = (
-                from table in tables
-                from partition in table.Partitions
-                select KeyValuePair.Create(
-                    new PartitionId(table.Oid, partition.Oid),
-                    new PartitionVersion(partition.FileNode, partition.Attachment)
-                )
-            ).ToImmutableDictionary(),
+            PartitionedTables = KeepIfEqual(PartitionedTables, [.. tables.Where(table => table.IsPartitioned).Select(table => table.Oid)]),
+            Partitions = KeepIfEqual(
+                Partitions,
+                (
+                    from table in tables
+                    from partition in table.Partitions
+                    select KeyValuePair.Create(
+                        new PartitionId(table.Oid, partition.Oid),
+                        new PartitionVersion(partition.FileNode, partition.Attachment)
+                    )
+                ).ToImmutableDictionary()
+            ),
             Streamed = Streamed.Except(settled),
-            Labels = labels.ToImmutableDictionary(label => label.Oid, label => label.Literal),
+            Labels = KeepIfEqual(Labels, labels.ToImmutableDictionary(label => label.Oid, label => label.Literal)),
         };
 
     /// <summary>Returns the image after a table changed under a name that is not selected. Each of its names then lacks changes.</summary>
@@ -138,6 +143,16 @@ internal sealed record CatalogImage
         bool hasGrown = history.Tables.Length > old.Tables.Length || history.Columns.Length > old.Columns.Length;
         return hasGrown ? this with { Names = Names.SetItem(oid, history) } : this;
     }
+
+    // A flush, for which the stream waits, skips a part that is the same object.
+    private static ImmutableHashSet<T> KeepIfEqual<T>(ImmutableHashSet<T> old, ImmutableHashSet<T> current) =>
+        old.SetEquals(current) ? old : current;
+
+    private static ImmutableDictionary<TKey, TValue> KeepIfEqual<TKey, TValue>(
+        ImmutableDictionary<TKey, TValue> old,
+        ImmutableDictionary<TKey, TValue> current
+    )
+        where TKey : notnull => old.Count == current.Count && current.All(old.Contains) ? old : current;
 
     private TableBinding Bind(CatalogTable table)
     {
