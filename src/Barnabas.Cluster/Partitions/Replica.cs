@@ -47,6 +47,7 @@ public sealed class Replica
     private long _writtenEnd;
     private bool _touched;
     private bool _hasEnded;
+    private volatile int _suspensions;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
@@ -116,6 +117,9 @@ public sealed class Replica
 
     /// <summary>Whether the replica is offline for good, as opposed to online or suspended. Thread-safe.</summary>
     public bool HasEnded => Volatile.Read(ref _hasEnded);
+
+    /// <summary>How often the replica has been suspended, for a reader that could miss a short suspension. Thread-safe.</summary>
+    public int Suspensions => _suspensions;
 
     /// <summary>The latest switch of a move, or null. It is set before <see cref="Failure"/>. Thread-safe.</summary>
     public ReplicaSwitch? Switch => Volatile.Read(ref _switch);
@@ -650,6 +654,7 @@ public sealed class Replica
         }
 
         Volatile.Write(ref _failure, reason);
+        _suspensions++;
         Shard.FailAppends(this, reason.Error);
         StopServing(reason.Error);
         return true;

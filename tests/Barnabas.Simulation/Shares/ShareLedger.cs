@@ -11,7 +11,10 @@ namespace Barnabas.Simulation.Shares;
 /// <param name="TimeUs">The world's time.</param>
 /// <param name="Replica">The broker's replica, or null if it has none.</param>
 /// <param name="LeaderEpoch">The epoch in which the broker believed to lead, or null if it did not.</param>
-internal readonly record struct FetchOrigin(long TimeUs, Replica? Replica, int? LeaderEpoch);
+internal readonly record struct FetchOrigin(long TimeUs, Replica? Replica, int? LeaderEpoch)
+{
+    public int? Suspensions { get; } = Replica?.Suspensions;
+}
 
 /// <summary>
 /// What the members of a share group have seen of one partition. A deposed leader that has not learned of its successor may still deliver
@@ -51,7 +54,7 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
         );
 
         // The overlap is a violation only if the holder's session was still open, which the holder's next response shows. A
-        // move between log directories replaces the replica, and so ends its locks like a change of the leader.
+        // move or a rewind suspends the replica, which ends its locks like a change of the leader.
         if (
             entry.Holder is var (holder, held, receivedUs)
             && holder != member
@@ -60,6 +63,7 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
             && held is { LeaderEpoch: not null, Replica: { } replica }
             && fetch.Replica == replica
             && replica.Failure is null
+            && replica.Suspensions == held.Suspensions
             && replica.State.LeaderEpoch == held.LeaderEpoch
         )
         {

@@ -19,6 +19,7 @@ internal sealed class SharePartition
     private const int WriteRetryMs = 500;
     private const int JitterPercent = 20;
 
+    private readonly int _suspensions;
     private readonly LocalShareGroup _group;
     private readonly ActionTimer _timer;
     private readonly LoopTimer _writeRetry;
@@ -47,6 +48,7 @@ internal sealed class SharePartition
         Replica = replica;
         Key = new SharePartitionKey(group.Id, replica.TopicId, replica.Partition.Partition);
         LeaderEpoch = _latestLeaderEpoch = replica.State.LeaderEpoch;
+        _suspensions = replica.Suspensions;
         Readers = new SharePartitionReaders(this, group.Waiters);
         _acquirer = new RecordAcquirer(this, group);
         _timer = new ActionTimer(() => Advance(isTimerDue: true));
@@ -435,9 +437,10 @@ internal sealed class SharePartition
         _isWriting = false;
         var error = result.Error == ErrorCode.None ? default : Translate(result);
 
-        // After a move between log directories, another object has loaded the state in the same leader epoch. Its read has not fenced this
-        // write, so it may deliver these records again.
-        Complete(_writing, Replica.Failure is null ? error : new ShareError(ErrorCode.NotLeaderOrFollower));
+        // After a move or a rewind, another object can load the state in the same leader epoch. Its read does not fence this write, so it
+        // may deliver these records again.
+        var mayBeReplaced = Replica.Failure is not null || (Failure is not null && Replica.Suspensions != _suspensions);
+        Complete(_writing, mayBeReplaced ? new ShareError(ErrorCode.NotLeaderOrFollower) : error);
         if (_records is null)
         {
             return;

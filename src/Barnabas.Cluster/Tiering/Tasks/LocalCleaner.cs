@@ -23,8 +23,9 @@ internal sealed class LocalCleaner(TieredReplica owner)
 
     protected override async Procedure RunRoundAsync()
     {
+        // The view of a suspended replica may precede an interrupted truncation.
         var view = Replica.View;
-        if (Replica.State.Config.Tiering is not { } config || view.LocalLogStartOffset == view.LogEndOffset)
+        if (Replica is not { Failure: null, State.Config.Tiering: { } config } || view.LocalLogStartOffset == view.LogEndOffset)
         {
             return;
         }

@@ -114,6 +114,21 @@ public sealed class SharePartitionTests : IDisposable
         Assert.Equal("3-3#2", waiting.Result);
     }
 
+    // The partition is loaded again in the same leader epoch, possibly before the write.
+    [Fact]
+    public void Acknowledgement_is_not_confirmed_if_a_rewind_has_closed_the_partition_during_its_write()
+    {
+        _share.Fetch("a");
+        _share.HoldsRequests = true;
+        var acknowledged = _share.Acknowledge("a", 0, 3, Accept);
+        _share.Logs.OnShard(() => _share.Topic.TrySuspend(new(Barnabas.Base.ErrorCode.KafkaStorageError, "no space")));
+        _share.Fetch("a");
+        _share.Logs.OnShard(_share.Topic.Resume);
+        _share.HoldsRequests = false;
+        _share.Resume();
+        Assert.Contains("NotLeaderOrFollower", acknowledged.Result);
+    }
+
     [Fact]
     public void Released_record_is_not_acquired_before_its_release_is_stored()
     {
