@@ -12,7 +12,7 @@ using Barnabas.Tests.Cluster.StateMachines;
 
 namespace Barnabas.Tests.Cluster.Groups;
 
-/// <summary>Checks a coordinator whose replica is replaced within one leader epoch.</summary>
+/// <summary>Checks a coordinator whose replica is moved or rewound within one leader epoch.</summary>
 public sealed class ReplacedCoordinatorTests : IDisposable
 {
     private readonly MovesFixture _fixture = new();
@@ -20,7 +20,7 @@ public sealed class ReplacedCoordinatorTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Theory, InlineData(false), InlineData(true)]
-    public void Open_requests_fail_and_the_successor_loads_only_what_was_written(bool isRewound)
+    public void Open_requests_fail_and_only_what_was_written_is_loaded_again(bool isRewound)
     {
         _fixture.Publish(Records.Change(_fixture.CreateTopic("t"), 0, change => change.Leader = 1));
         _fixture.Pump();
@@ -39,8 +39,11 @@ public sealed class ReplacedCoordinatorTests : IDisposable
         }
 
         _fixture.Advance(1_000);
-        Assert.Equal((ErrorCode.NotCoordinator, ErrorCode.NotCoordinator), (open.Result.ErrorCode, Join(first, "late").Result.ErrorCode));
-        Assert.Equal("written", Attach().Host.StateMachine.Groups.Single().Id);
+        Assert.Equal(ErrorCode.NotCoordinator, open.Result.ErrorCode);
+        Assert.Equal("written", (isRewound ? first : Attach()).Host.StateMachine.Groups.Single().Id);
+
+        // After a rewind, the same coordinator accepts the member, which then waits for the rebalance.
+        Assert.Equal(isRewound ? null : ErrorCode.NotCoordinator, Join(first, "late").Value?.ErrorCode);
     }
 
     private PartitionStateMachine<GroupCoordinator, GroupRecord> Attach()
