@@ -29,4 +29,6 @@ internal struct WarnedDefault<T>(T initial)
     }
 
     public bool IsChosen { get; private set; }
+
+    public override readonly string ToString() => IsChosen ? $"{_value}" : $"{_value} (default)";
 }
