@@ -19,7 +19,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         fixture.RunTool("topics", "--create", "--topic", target);
         var lines = string.Concat(Enumerable.Range(0, 1000).Select(i => $"line {i}\n"));
         fixture.RunToolWithInput(lines, "console-producer", "--topic", source);
-        Command
+        var copier = Command
             .Run(
                 ApacheKafka.Launcher,
                 [
@@ -45,7 +45,8 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
                 ]
             )
             .Succeeded();
-        Assert.Equal(lines, Kcat.Consume(fixture.Broker, target, "-X", "isolation.level=read_committed").Succeeded().Text);
+        var copied = Kcat.Consume(fixture.Broker, target, "-X", "isolation.level=read_committed").Succeeded().Text;
+        Assert.True(copied == lines, $"The copy differs from its source:\n{copied}\nThe copier printed:\n{copier.Text}\n{copier.Errors}");
 
         Assert.Matches($@"{id}\s+1\s+\d+\s+CompleteCommit", fixture.RunTool("transactions", "list"));
         Assert.Matches(
