@@ -13,6 +13,7 @@ internal sealed class FollowedPartition
     /// </summary>
     public FollowedPartition(Replica replica, int leaderEpoch, Loop loop, Action<FollowedPartition> applied)
     {
+        Suspensions = replica.Suspensions;
         Replica = replica;
         LeaderEpoch = leaderEpoch;
         var appliedTask = new ActionTask(() => applied(this));
@@ -20,6 +21,9 @@ internal sealed class FollowedPartition
     }
 
     public Replica Replica { get; }
+
+    /// <summary>The replica's count when fetching began.</summary>
+    public int Suspensions { get; }
 
     /// <summary>The partition's key in fetch requests.</summary>
     public (Uuid TopicId, int Partition) Key => (Replica.TopicId, Replica.Partition.Partition);

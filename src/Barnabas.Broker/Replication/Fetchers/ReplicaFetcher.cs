@@ -124,7 +124,8 @@ internal sealed class ReplicaFetcher
     {
         if (_partitions.TryGetValue((replica.TopicId, replica.Partition.Partition), out var before))
         {
-            if (before.Replica == replica && before.LeaderEpoch == leaderEpoch)
+            // A rewind can complete a truncation, and so change the position that the session has.
+            if (before.Replica == replica && before.LeaderEpoch == leaderEpoch && before.Suspensions == replica.Suspensions)
             {
                 return;
             }
