@@ -12,9 +12,10 @@ internal static class FollowerLiveness
     {
         foreach (var followed in ReaderState.GetPartitions(fetcher))
         {
-            // The fetcher learns of a failure or a new epoch in a later turn.
+            // The fetcher learns of a failure, a rewind or a new epoch in a later turn.
             var replica = followed.Replica;
-            if (!followed.IsBusy && replica.Failure is null && replica.State.LeaderEpoch == followed.LeaderEpoch)
+            var isUndisturbed = replica.Failure is null && replica.Suspensions == followed.Suspensions;
+            if (!followed.IsBusy && isUndisturbed && replica.State.LeaderEpoch == followed.LeaderEpoch)
             {
                 Invariant.FollowerPositionSent.Require(
                     IsInFlight(fetcher) && (HasSentPosition(followed) || ReaderState.GetQueue(fetcher).Contains(followed)),
