@@ -173,7 +173,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         Commits.Commit(
             [
                 .. offsets.Select(each =>
-                    _assigned.GetValueOrDefault(each.Key)?.Run is { } run
+                    _assigned.GetValueOrDefault(each.Key)?.FindRunOf(each.Value) is { } run
                         ? new ProcessedOffset(run, each.Value, each.Value == run.ProcessedTo ? run.ProcessedEpoch : -1)
                         : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1)
                 ),

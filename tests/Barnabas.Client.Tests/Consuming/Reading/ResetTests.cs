@@ -164,6 +164,25 @@ public sealed class ResetTests(BrokersFixture brokers)
         Assert.Equal(["a", "b", "c", "new"], handled);
     }
 
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Explicit_commit_of_an_old_offset_fails_after_the_consumer_has_restarted(BrokerKind kind)
+    {
+        var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        await using var consumer = Consumers.Create(port, at.Topic, options => options.EnableAutoCommit = false);
+        consumer.Assign(at);
+        await consumer.TakeUntilAsync("c");
+        await RecreateAsync(port, at.Topic, "1", "2", "3", "4");
+        await consumer.TakeUntilAsync("1");
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.CommitAsync([new(at, 3)]));
+        Assert.Equal(ErrorCode.UnknownTopicId, error.Error);
+        Assert.Null(await consumer.GetCommittedOffsetAsync(at));
+
+        await consumer.TakeUntilAsync("3");
+        await consumer.CommitAsync([new(at, 3)]);
+        Assert.Equal(3, await consumer.GetCommittedOffsetAsync(at));
+    }
+
     private static async Task RecreateAsync(int port, string topic, params string[] values)
     {
         await using var admin = Admins.To(port);
