@@ -474,10 +474,11 @@ public sealed class BarnabasBuilder
                 keys.FindDeserializer(services, logger) ?? Serdes.For<TKey>(),
                 values.FindDeserializer(services, logger) ?? Serdes.For<TValue>()
             );
-            var forwarder = new FailedRecordForwarder(_serdes.Configuration, options, groupId, sendsOutcomes, logger);
+            var forwarder = new FailedRecordForwarder(_serdes.Configuration, options, sendsOutcomes, logger);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
             health.Add(forwarder);
             var (handlers, claims) = (createHandlers(services, deserializer, forwarder), services.GetRequiredService<RetryTopicClaims>());
+            claims.Add(HostedConsumer.SplitTopics(topic, consumer.GroupId), options, handlers, logger);
             return new HostedConsumer(topic, options, handlers, forwarder, claims, health, logger);
         });
         return _root;

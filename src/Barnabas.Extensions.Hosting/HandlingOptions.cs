@@ -153,6 +153,9 @@ public sealed class HandlingOptions
     /// none.
     /// </summary>
     public string? DeadLetterTopic { get; set; }
+
+    /// <summary>Returns the topics from which the consumer reads its retries.</summary>
+    internal IList<RetryTopic> GetRetryTopics() => Backoff is { } backoff ? [new(backoff.RetryTopic, TimeSpan.Zero)] : RetryTopics;
 }
 
 /// <summary>A topic that delays failed records before their next attempt.</summary>

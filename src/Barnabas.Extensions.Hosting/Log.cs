@@ -87,10 +87,18 @@ internal static partial class Log
     [LoggerMessage(
         18,
         LogLevel.Warning,
-        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so failed records reach the handler and the options of "
-            + "either. Give each consumer its own retry topics"
+        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so a retry runs with the options of either. Give "
+            + "each consumer its own retry topics"
     )]
     public static partial void SharedRetryTopic(ILogger logger, string? groupId, string retryTopic);
+
+    [LoggerMessage(
+        19,
+        LogLevel.Warning,
+        "{Partition} at offset {Offset} has failed in another consumer ({Consumer}), but is retried by the handler of group {GroupId}. "
+            + "Unless you have renamed a group or a topic, two applications share this retry topic. Give each its own retry topics"
+    )]
+    public static partial void ForeignRetry(ILogger logger, string partition, long offset, string? consumer, string? groupId);
 
     [LoggerMessage(30, LogLevel.Warning, "The consumer {GroupId} cannot write to {Topic}: {Problem}")]
     public static partial void CannotForward(ILogger logger, string? groupId, string topic, string problem);

@@ -16,25 +16,22 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
         Error = Prefix + "error",
-        Retries = Prefix + "retries";
+        Retries = Prefix + "retries",
+        Consumer = Prefix + "consumer";
     private const int MaxMessageChars = 1000;
 
     private readonly string _groupId;
+    private readonly string[] _retryTopics;
     private readonly ILogger _logger;
     private readonly ForwardingProducers? _producers;
     private readonly ForwardingCheck? _check;
 
     /// <summary>Validates the producer's options if the consumer can need the producer. It does not connect.</summary>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
-    public FailedRecordForwarder(
-        ClusterConfiguration configuration,
-        HandlingOptions options,
-        string groupId,
-        bool sendsOutcomes,
-        ILogger logger
-    )
+    public FailedRecordForwarder(ClusterConfiguration configuration, HandlingOptions options, bool sendsOutcomes, ILogger logger)
     {
-        (_groupId, _logger) = (groupId, logger);
+        (_groupId, _logger) = (options.Consumer.GroupId ?? "", logger);
+        _retryTopics = [.. options.GetRetryTopics().Select(retry => retry.Topic)];
         var targets = ForwardingCheck.GetTargets(options).Concat(sendsOutcomes ? [new(Topic: null)] : []).ToArray();
         if (targets.Length > 0)
         {
@@ -51,6 +48,13 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
 
     /// <summary>Returns how often a record from the retry topic of a backoff has passed through the schedule topic.</summary>
     public static int GetRetries(RawRecord record) => Math.Min(CheckHeaders.ReadNumber(record.Headers, Retries) ?? 1, int.MaxValue - 1);
+
+    /// <summary>Returns the name of the consumer that reads a topic in a group. A topic name cannot contain the separator.</summary>
+    public static string NameConsumer(string? groupId, string topic) => $"{groupId}/{topic}";
+
+    /// <summary>Returns the name of the consumer that has sent a record to a retry topic, or null if the record lacks it.</summary>
+    public static string? FindConsumer(RawRecord record) =>
+        record.Headers.TryGetLast(Consumer, out var name) && name.HasValue ? Encoding.UTF8.GetString(name.Span) : null;
 
     /// <summary>Starts checking in the background that the consumer can write its topics.</summary>
     public void Start() => _check?.Start();
@@ -117,6 +121,13 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
+        // The original position can belong to another consumer, whose dead letters this one reads.
+        var consumer = _retryTopics.Contains(record.Topic) ? FindConsumer(record) : NameConsumer(_groupId, record.Topic);
+        if (!target.IsDeadLetter && consumer is not null)
+        {
+            headers.Add(CreateHeader(Consumer, consumer));
+        }
+
         var fullCount = headers.Count;
         while (true)
         {
@@ -146,9 +157,11 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
                 ? ScheduleAsync(producer, copy with { Delay = delay }, backoff, cancellationToken)
                 : producer.SendAsync(copy, cancellationToken).AsTask();
 
-        // Without its count, a scheduled record would be retried indefinitely.
+        // Without its count, a scheduled record would be retried indefinitely. Without its consumer, it could reach another handler.
         bool IsOptional(KeyValuePair<string, byte[]?> header) =>
-            header.Key.StartsWith(Prefix, StringComparison.Ordinal) && (schedule is null || header.Key != Retries);
+            header.Key.StartsWith(Prefix, StringComparison.Ordinal)
+            && header.Key != Consumer
+            && (schedule is null || header.Key != Retries);
     }
 
     private List<KeyValuePair<string, byte[]?>> CreateHeaders(RawRecord record, Exception error, int failures, int retries)
@@ -169,7 +182,7 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.
         var id = headers.FindLast(header => header is { Key: ScheduleHeaders.Id, Value.Length: > 0 });
         headers.RemoveAll(header =>
-            header.Key is Error or Prefix + "attempts" or Retries
+            header.Key is Error or Prefix + "attempts" or Retries or Consumer
             || !ScheduleHeaderNames.IsForwardable(header.Key)
             || (header.Key == ScheduleHeaders.Id && (id.Value is null || header.Value != id.Value))
         );

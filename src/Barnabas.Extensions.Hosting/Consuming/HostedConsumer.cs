@@ -48,7 +48,7 @@ internal sealed class HostedConsumer(
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.DrainTimeout!.Value, TimeSpan.Zero);
         var names = SplitTopics(topics, options.Consumer.GroupId);
-        var retryTopics = options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
+        var retryTopics = options.GetRetryTopics();
         options.Backoff?.Validate(options, names);
         ValidateForwarding(names, [.. retryTopics.Select(retry => retry.Topic)]);
         _slots = retryTopics.Count > 0 ? new SemaphoreSlim(Concurrency) : null;
@@ -96,8 +96,6 @@ internal sealed class HostedConsumer(
                     + "topic, so a failing record could be forwarded endlessly. Use a different topic for each."
             );
         }
-
-        Array.ForEach(retryTopics, name => claims.Add(name, options, handlers.Type, logger));
     }
 
     private void Add(string[] names, TimeSpan delay, int stage)
@@ -118,7 +116,8 @@ internal sealed class HostedConsumer(
         }
         else
         {
-            var source = preparation.Guard(handlers.Record, record => record);
+            var handleRecord = stage == 0 ? handlers.Record : claims.Route(names[0], options, handlers, logger);
+            var source = preparation.Guard(handleRecord, record => record);
             var handler = new TimedHandler<RawRecord>(source, options, _slots, record => loop.Health.ReportStuck(record, HangReason));
             loop.Start(new RecordProcessor(handler, delay, Concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);
         }

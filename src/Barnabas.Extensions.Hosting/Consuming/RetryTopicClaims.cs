@@ -3,33 +3,72 @@ using Microsoft.Extensions.Logging;
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>
-/// Detects hosted consumers that share a retry topic, through which a record would return to any of them. Safe on any thread.
+/// Knows which hosted consumers use each retry topic, so that a failed record returns to its own handler. The host adds all consumers
+/// before it starts any; it is immutable afterward.
 /// </summary>
 internal sealed class RetryTopicClaims
 {
-    private readonly List<(string Topic, string Servers, string? GroupId, Type Handler)> _claims = [];
+    private readonly List<Claim> _claims = [];
 
-    /// <summary>Records a retry topic. Handlers of one type in one group only get a warning, because they may be equivalent.</summary>
-    /// <exception cref="ArgumentException">Another group or another type of handler already uses the topic.</exception>
-    public void Add(string topic, HandlingOptions options, Type handler, ILogger logger)
+    /// <summary>Records a consumer's retry topics. Handlers of one type in one group only get a warning for a shared topic.</summary>
+    /// <exception cref="ArgumentException">Another group or another type of handler already uses one of the topics.</exception>
+    public void Add(string[] topics, HandlingOptions options, Handlers handlers, ILogger logger)
     {
-        var (servers, groupId) = (options.Consumer.BootstrapServers, options.Consumer.GroupId);
-        lock (_claims)
+        var groupId = options.Consumer.GroupId;
+        foreach (var retryTopic in options.GetRetryTopics().Select(retry => retry.Topic).Distinct())
         {
-            foreach (var other in _claims.Where(each => each.Topic == topic && ClusterConfiguration.AreSameServers(each.Servers, servers)))
+            foreach (var other in Find(retryTopic, options))
             {
-                if (other.GroupId != groupId || other.Handler != handler)
+                if (other.Options.Consumer.GroupId != groupId || other.Handlers.Type != handlers.Type)
                 {
                     throw new ArgumentException(
-                        $"A consumer of group {groupId} shares the retry topic {topic} with one of group {other.GroupId}, so failed "
-                            + "records would reach the wrong handler. Give each consumer its own retry topics."
+                        $"A consumer of group {groupId} shares the retry topic {retryTopic} with one of group "
+                            + $"{other.Options.Consumer.GroupId}, so failed records would reach the wrong handler. Give each consumer "
+                            + "its own retry topics."
                     );
                 }
 
-                Log.SharedRetryTopic(logger, groupId, topic);
+                Log.SharedRetryTopic(logger, groupId, retryTopic);
             }
 
-            _claims.Add((topic, servers, groupId, handler));
+            _claims.Add(new(retryTopic, topics, options, handlers));
         }
     }
+
+    /// <summary>
+    /// Returns a source that gives each record of a retry topic to the handler in which it has failed. A record of an unknown consumer
+    /// goes to the reader's own handler, with one warning: skipping it would lose it if only a group or a topic has been renamed.
+    /// </summary>
+    public HandlerSource<RawRecord> Route(string retryTopic, HandlingOptions options, Handlers own, ILogger logger)
+    {
+        var sources = new Dictionary<string, HandlerSource<RawRecord>>();
+        foreach (var claim in Find(retryTopic, options).OrderByDescending(claim => claim.Options == options))
+        {
+            foreach (var topic in claim.Topics)
+            {
+                sources.TryAdd(FailedRecordForwarder.NameConsumer(claim.Options.Consumer.GroupId, topic), claim.Handlers.Record);
+            }
+        }
+
+        var hasWarned = false;
+        return (record, cancellationToken) =>
+        {
+            var consumer = FailedRecordForwarder.FindConsumer(record);
+            var source = consumer is null ? own.Record : sources.GetValueOrDefault(consumer);
+            if (source is null && !Interlocked.Exchange(ref hasWarned, true))
+            {
+                Log.ForeignRetry(logger, record.Partition.ToString(), record.Offset, consumer, options.Consumer.GroupId);
+            }
+
+            return (source ?? own.Record)(record, cancellationToken);
+        };
+    }
+
+    private IEnumerable<Claim> Find(string retryTopic, HandlingOptions options) =>
+        _claims.Where(claim =>
+            claim.RetryTopic == retryTopic
+            && ClusterConfiguration.AreSameServers(claim.Options.Consumer.BootstrapServers, options.Consumer.BootstrapServers)
+        );
+
+    private sealed record Claim(string RetryTopic, string[] Topics, HandlingOptions Options, Handlers Handlers);
 }

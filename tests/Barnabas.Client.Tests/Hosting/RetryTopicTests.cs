@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker;
@@ -44,6 +45,82 @@ public sealed class RetryTopicTests
         }
 
         static ValueTask Handle(ConsumeRecord<string, string> record, CancellationToken cancellationToken) => default;
+    }
+
+    [Fact]
+    public async Task Record_in_a_shared_retry_topic_returns_to_its_own_handler()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        string[] topics = ["orders", "refunds"];
+        Array.ForEach(["retry", "later"], topic => BrokersFixture.CreateTopic(broker.Port, topic));
+        await Hosts.WriteAsync(broker.Port, "orders", ("k", "orders"));
+
+        // The original position of a dead letter does not identify the consumer that reads it.
+        await WriteWithOriginAsync(broker.Port, "refunds", "orders");
+        var (log, handled) = (new HostLog(), new ConcurrentQueue<string>());
+        var host = await Hosts.StartAsync(
+            broker.Port,
+            (services, barnabas) =>
+            {
+                log.AddTo(services);
+                foreach (var topic in topics)
+                {
+                    barnabas.AddConsumer<string, string>(
+                        "g",
+                        topic,
+                        (record, _) => Handle(topic, record),
+                        options =>
+                        {
+                            RetryOnce(options);
+                            options.RetryTopics.Add(new("later", TimeSpan.Zero));
+                        }
+                    );
+                }
+            },
+            QuickGroup
+        );
+        Polling.Until(() => handled.Distinct().Count() >= 2);
+        await Hosts.StopAsync(host);
+        Assert.Equal(["orders got orders", "refunds got bad"], handled.Distinct().Order());
+        Assert.Equal(0, log.Count("another consumer"));
+
+        ValueTask Handle(string topic, ConsumeRecord<string, string> record)
+        {
+            handled.Enqueue(record.Topic == "later" ? $"{topic} got {record.Value}" : throw new InvalidDataException());
+            return default;
+        }
+    }
+
+    [Fact]
+    public async Task Retry_of_another_application_is_handled_with_one_warning()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        BrokersFixture.CreateTopic(broker.Port, "retry");
+        await Hosts.WriteAsync(broker.Port, "input", ("a", "1"), ("b", "2"));
+        var (log, retries) = (new HostLog(), 0);
+        foreach (var (group, total) in new[] { ("billing", 2), ("mail", 6) })
+        {
+            var host = await Hosts.StartAsync(
+                broker.Port,
+                (services, barnabas) =>
+                {
+                    log.AddTo(services);
+                    barnabas.AddConsumer<string, string>(group, "input", Handle, RetryOnce);
+                },
+                QuickGroup
+            );
+            Polling.Until(() => Volatile.Read(ref retries) >= total);
+            await Hosts.StopAsync(host);
+        }
+
+        Assert.Equal(1, log.Count("has failed in another consumer"));
+        Assert.Equal(1, log.Count("(billing/input), but is retried by the handler of group mail"));
+
+        ValueTask Handle(ConsumeRecord<string, string> record, CancellationToken cancellationToken)
+        {
+            _ = record.Topic == "retry" ? Interlocked.Increment(ref retries) : throw new InvalidDataException();
+            return default;
+        }
     }
 
     [Theory, InlineData("input", "g"), InlineData("elsewhere", "old")]
