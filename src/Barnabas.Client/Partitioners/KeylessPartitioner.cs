@@ -20,7 +20,8 @@ public enum KeylessSpread
 }
 
 /// <summary>
-/// Chooses the partition for a topic's records without a key. Owned by the thread that appends the topic's records to batches.
+/// Chooses the partition for a topic's records without a key. Only one thread at a time may call <see cref="Next"/>. The other members are
+/// safe on any thread, because a lost update of the byte count only moves the next switch.
 /// </summary>
 /// <param name="spread">The strategy.</param>
 /// <param name="batchBytes">The number of bytes after which the sticky strategy switches partitions.</param>
@@ -40,13 +41,21 @@ internal sealed class KeylessPartitioner(KeylessSpread spread, int batchBytes, R
         {
             _current = GetNextWithLeader(_current < 0 ? random.Next(queuedBytes.Length) : _current, queuedBytes);
         }
-        else if (_current < 0 || _current >= queuedBytes.Length || _bytes >= batchBytes || queuedBytes[_current] < 0)
+        else if (FindSticky(queuedBytes) < 0)
         {
             _current = ChooseWeighted(queuedBytes);
             _bytes = 0;
         }
 
         return _current;
+    }
+
+    /// <summary>Returns the partition at which the sticky strategy stays, or -1 if <see cref="Next"/> must choose one.</summary>
+    public int FindSticky(ReadOnlySpan<long> queuedBytes)
+    {
+        var current = _current;
+        var stays = spread != KeylessSpread.RoundRobin && (uint)current < (uint)queuedBytes.Length && _bytes < batchBytes;
+        return stays && queuedBytes[current] >= 0 ? current : -1;
     }
 
     /// <summary>Counts a record that was appended to the current partition.</summary>

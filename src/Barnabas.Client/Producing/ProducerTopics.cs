@@ -16,8 +16,8 @@ internal sealed class ProducerTopics(Func<string, TopicQueues> create)
     /// <summary>Returns the queues of a topic, or null.</summary>
     public TopicQueues? Find(string topic)
     {
-        // Most callers send to one topic with the same string instance, which avoids hashing.
-        if (_last is { } last && ReferenceEquals(last.Name, topic))
+        // Most callers send to one topic, which avoids hashing.
+        if (_last is { } last && last.Name == topic)
         {
             return last;
         }

@@ -11,8 +11,9 @@ internal sealed class TopicQueues
     private readonly BatchSender _sender;
     private readonly RecordPartitioner _partitioner;
     private readonly KeylessPartitioner _keyless;
-    private long[] _queuedBytes = [],
-        _choosableBytes = [];
+    private long[] _queuedBytes = [];
+    private volatile long[] _choosableBytes = [];
+    private volatile PartitionQueue[] _partitions = [];
     private volatile bool _isPaused;
 
     public TopicQueues(string name, BatchSender sender, ProducerSettings settings)
@@ -37,7 +38,7 @@ internal sealed class TopicQueues
     }
 
     /// <summary>The queues, indexed by partition. The array is replaced, never modified.</summary>
-    public PartitionQueue[] Partitions { get; private set; } = [];
+    public PartitionQueue[] Partitions => _partitions;
 
     /// <summary>
     /// All queues, including surplus ones from before the topic was recreated with fewer partitions, which may still hold records. Owned by
@@ -57,14 +58,16 @@ internal sealed class TopicQueues
         lock (_lock)
         {
             Array.Resize(ref _queuedBytes, All.Count);
-            Array.Resize(ref _choosableBytes, All.Count);
+            var choosableBytes = new long[All.Count];
             for (var i = 0; i < view.Partitions.Length; i++)
             {
-                _choosableBytes[i] = view.Partitions[i].Leader >= 0 ? _queuedBytes[i] : -1;
+                choosableBytes[i] = view.Partitions[i].Leader >= 0 ? _queuedBytes[i] : -1;
             }
+
+            _choosableBytes = choosableBytes;
         }
 
-        Partitions = partitions;
+        _partitions = partitions;
     }
 
     /// <summary>Chooses a partition by the record's key, by its ID, or by the strategy for records that have neither.</summary>
@@ -80,11 +83,17 @@ internal sealed class TopicQueues
 
         if (chosen < 0)
         {
-            lock (_lock)
+            // Taking the lock for each small record would cost a fifth of its time.
+            chosen = _keyless.FindSticky(_choosableBytes.AsSpan(0, partitions.Length));
+            if (chosen < 0)
             {
-                chosen = _keyless.Next(_choosableBytes.AsSpan(0, partitions.Length));
-                _keyless.OnAppended(record.MaxSize);
+                lock (_lock)
+                {
+                    chosen = _keyless.Next(_choosableBytes.AsSpan(0, partitions.Length));
+                }
             }
+
+            _keyless.OnAppended(record.MaxSize);
         }
 
         return partitions[chosen];
