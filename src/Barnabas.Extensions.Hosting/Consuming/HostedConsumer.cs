@@ -116,7 +116,7 @@ internal sealed class HostedConsumer(
         }
         else
         {
-            var handleRecord = stage == 0 ? handlers.Record : claims.Route(names[0], options, handlers, logger);
+            var handleRecord = stage == 0 ? handlers.Record : claims.Route(options, handlers, logger);
             var source = preparation.Guard(handleRecord, record => record);
             var handler = new TimedHandler<RawRecord>(source, options, _slots, record => loop.Health.ReportStuck(record, HangReason));
             loop.Start(new RecordProcessor(handler, delay, Concurrency, options.DrainTimeout!.Value, policy).RunAsync, Stopping, Abort);

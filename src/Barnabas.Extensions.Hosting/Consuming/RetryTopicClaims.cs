@@ -17,7 +17,7 @@ internal sealed class RetryTopicClaims
         var groupId = options.Consumer.GroupId;
         foreach (var retryTopic in options.GetRetryTopics().Select(retry => retry.Topic).Distinct())
         {
-            foreach (var other in Find(retryTopic, options))
+            foreach (var other in FindInCluster(options).Where(claim => claim.RetryTopic == retryTopic))
             {
                 if (other.Options.Consumer.GroupId != groupId || other.Handlers.Type != handlers.Type)
                 {
@@ -39,10 +39,11 @@ internal sealed class RetryTopicClaims
     /// Returns a source that gives each record of a retry topic to the handler in which it has failed. A record of an unknown consumer
     /// goes to the reader's own handler, with one warning: skipping it would lose it if only a group or a topic has been renamed.
     /// </summary>
-    public HandlerSource<RawRecord> Route(string retryTopic, HandlingOptions options, Handlers own, ILogger logger)
+    public HandlerSource<RawRecord> Route(HandlingOptions options, Handlers own, ILogger logger)
     {
+        // A record that has passed through a shared topic continues in the later retry topics of either consumer.
         var sources = new Dictionary<string, HandlerSource<RawRecord>>();
-        foreach (var claim in Find(retryTopic, options).OrderByDescending(claim => claim.Options == options))
+        foreach (var claim in FindInCluster(options).OrderByDescending(claim => claim.Options == options))
         {
             foreach (var topic in claim.Topics)
             {
@@ -64,10 +65,9 @@ internal sealed class RetryTopicClaims
         };
     }
 
-    private IEnumerable<Claim> Find(string retryTopic, HandlingOptions options) =>
+    private IEnumerable<Claim> FindInCluster(HandlingOptions options) =>
         _claims.Where(claim =>
-            claim.RetryTopic == retryTopic
-            && ClusterConfiguration.AreSameServers(claim.Options.Consumer.BootstrapServers, options.Consumer.BootstrapServers)
+            ClusterConfiguration.AreSameServers(claim.Options.Consumer.BootstrapServers, options.Consumer.BootstrapServers)
         );
 
     private sealed record Claim(string RetryTopic, string[] Topics, HandlingOptions Options, Handlers Handlers);

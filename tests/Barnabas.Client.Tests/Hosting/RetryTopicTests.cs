@@ -52,7 +52,7 @@ public sealed class RetryTopicTests
     {
         await using var broker = await Consumers.StartBrokerAsync();
         string[] topics = ["orders", "refunds"];
-        Array.ForEach(["retry", "later"], topic => BrokersFixture.CreateTopic(broker.Port, topic));
+        Array.ForEach(["retry", "orders.later", "refunds.later"], topic => BrokersFixture.CreateTopic(broker.Port, topic));
         await Hosts.WriteAsync(broker.Port, "orders", ("k", "orders"));
 
         // The original position of a dead letter does not identify the consumer that reads it.
@@ -72,7 +72,7 @@ public sealed class RetryTopicTests
                         options =>
                         {
                             RetryOnce(options);
-                            options.RetryTopics.Add(new("later", TimeSpan.Zero));
+                            options.RetryTopics.Add(new($"{topic}.later", TimeSpan.Zero));
                         }
                     );
                 }
@@ -86,7 +86,9 @@ public sealed class RetryTopicTests
 
         ValueTask Handle(string topic, ConsumeRecord<string, string> record)
         {
-            handled.Enqueue(record.Topic == "later" ? $"{topic} got {record.Value}" : throw new InvalidDataException());
+            handled.Enqueue(
+                record.Topic.EndsWith(".later", StringComparison.Ordinal) ? $"{topic} got {record.Value}" : throw new InvalidDataException()
+            );
             return default;
         }
     }
