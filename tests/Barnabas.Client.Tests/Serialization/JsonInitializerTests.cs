@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -145,6 +146,39 @@ public sealed partial class JsonInitializerTests
         static JsonTypeInfo<Plain> Resolve() =>
             (JsonTypeInfo<Plain>)
                 new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = Context.Default }.GetTypeInfo(typeof(Plain));
+    }
+
+    [Theory, InlineData("""{"Count":2}""", true), InlineData("""{"Count":"no number"}""", false)]
+    public void Finalizer_runs_once_and_only_for_a_constructed_object(string json, bool isValid)
+    {
+        var before = Finalized.Finalizations;
+
+        Assert.Equal(isValid, TryRead(json));
+
+        // An object that is registered twice would be finalized again after the second collection.
+        for (var i = 0; i < 2; i++)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        Assert.Equal(isValid ? 1 : 0, Finalized.Finalizations - before);
+
+        // The object must not stay reachable from the test's own frame.
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static bool TryRead(string json) =>
+            Record.Exception(() => Serdes.Json(Context.Default.Finalized).Deserialize(Encoding.UTF8.GetBytes(json), false)) is null;
+    }
+
+    internal sealed class Finalized
+    {
+        private static int _finalizations;
+
+        ~Finalized() => Interlocked.Increment(ref _finalizations);
+
+        public static int Finalizations => Volatile.Read(ref _finalizations);
+
+        public int Count { get; init; } = 1;
     }
 
     internal sealed class Encoded
@@ -311,6 +345,7 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
+    [JsonSerializable(typeof(Finalized))]
     [JsonSerializable(typeof(Slugged))]
     [JsonSerializable(typeof(Trimmed))]
     [JsonSerializable(typeof(Observed))]
