@@ -94,6 +94,60 @@ public sealed class RetryTopicTests
     }
 
     [Fact]
+    public async Task Consumers_of_different_clusters_may_use_one_name_for_their_retry_topics()
+    {
+        await using EmbeddedBroker home = await Consumers.StartBrokerAsync(),
+            other = await Consumers.StartBrokerAsync();
+        var host = await Hosts.StartAsync(
+            home.Port,
+            (_, barnabas) =>
+            {
+                barnabas.AddConsumer<string, string>("billing", "orders", (_, _) => default, RetryOnce);
+                barnabas.AddConsumer<string, string>(
+                    "mail",
+                    "orders",
+                    (_, _) => default,
+                    options =>
+                    {
+                        RetryOnce(options);
+                        options.Consumer.BootstrapServers = $"127.0.0.1:{other.Port}";
+                    }
+                );
+            },
+            QuickGroup
+        );
+        await Hosts.StopAsync(host);
+    }
+
+    [Fact]
+    public async Task Retry_names_its_consumer_and_its_dead_letter_does_not()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        Array.ForEach(["retry", "dead"], topic => BrokersFixture.CreateTopic(broker.Port, topic));
+        await Hosts.WriteAsync(broker.Port, "input", ("k", "v"));
+        var host = await Hosts.StartAsync(
+            broker.Port,
+            (_, barnabas) =>
+                barnabas.AddConsumer<string, string>(
+                    "g",
+                    "input",
+                    (_, _) => throw new InvalidDataException(),
+                    options =>
+                    {
+                        RetryOnce(options);
+                        options.DeadLetterTopic = "dead";
+                    }
+                ),
+            QuickGroup
+        );
+        var letter = await Hosts.ReadFirstAsync(broker.Port, "dead").WaitAsync(Polling.Limit);
+        var retry = await Hosts.ReadFirstAsync(broker.Port, "retry").WaitAsync(Polling.Limit);
+        await Hosts.StopAsync(host);
+        Assert.Equal("g/input"u8.ToArray(), Assert.Single(retry.Headers, header => header.Key == "barnabas.failed.consumer").Value);
+        Assert.DoesNotContain(letter.Headers, header => header.Key == "barnabas.failed.consumer");
+    }
+
+    [Fact]
     public async Task Retry_of_another_application_is_handled_with_one_warning()
     {
         await using var broker = await Consumers.StartBrokerAsync();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Consuming.Fetching;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -181,6 +182,21 @@ public sealed class ResetTests(BrokersFixture brokers)
         await consumer.TakeUntilAsync("3");
         await consumer.CommitAsync([new(at, 3)]);
         Assert.Equal(3, await consumer.GetCommittedOffsetAsync(at));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Offset_belongs_to_the_deleted_topic_if_only_that_topic_has_reached_it(bool isConfirmed)
+    {
+        var assigned = new AssignedPartition(new TopicPartition("orders", 0));
+        var deleted = assigned.StartRun(3, -1, new Uuid(1, 1));
+        var current = assigned.StartRun(1, -1, new Uuid(2, 2));
+        assigned.Replaced = deleted;
+        if (isConfirmed)
+        {
+            assigned.ConfirmFetch();
+        }
+
+        Assert.Equal([current, deleted, deleted, current], new long[] { 1, 2, 3, 4 }.Select(assigned.FindRunOf));
     }
 
     private static async Task RecreateAsync(int port, string topic, params string[] values)
