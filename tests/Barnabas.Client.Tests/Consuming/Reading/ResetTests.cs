@@ -184,6 +184,28 @@ public sealed class ResetTests(BrokersFixture brokers)
         Assert.Equal(3, await consumer.GetCommittedOffsetAsync(at));
     }
 
+    [Theory, InlineData(GroupProtocol.Classic), InlineData(GroupProtocol.Consumer)]
+    public async Task Explicit_commit_of_an_old_offset_fails_after_the_deletion_has_caused_a_rebalance(GroupProtocol protocol)
+    {
+        var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
+        WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
+        await using var consumer = Consumers.Create(port, at.Topic, options =>
+            (options.EnableAutoCommit, options.GroupProtocol) = (false, protocol)
+        );
+        consumer.Subscribe(at.Topic);
+        await consumer.TakeUntilAsync("c");
+        var reading = consumer.TakeUntilAsync("1");
+        await using var admin = Admins.To(port);
+        await admin.Topics.DeleteAsync(at.Topic);
+        Polling.Until(() => consumer.Core.AssignedCount == 0);
+        await admin.Topics.CreateAsync(new NewTopic(at.Topic, Partitions: 1));
+        WrittenRecords.Write(port, at.Topic, 0, "1", "2", "3", "4");
+        await reading;
+
+        await Assert.ThrowsAsync<BarnabasException>(() => consumer.CommitAsync([new(at, 3)]));
+        Assert.Null(await consumer.GetCommittedOffsetAsync(at));
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Offset_belongs_to_the_deleted_topic_if_only_that_topic_has_reached_it(bool isConfirmed)
     {
