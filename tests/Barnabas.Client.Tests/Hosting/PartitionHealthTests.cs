@@ -117,6 +117,42 @@ public sealed class PartitionHealthTests(BrokersFixture brokers)
         await HostLog.WaitForHealthAsync(host, HealthStatus.Healthy);
     }
 
+    [Theory, InlineData(GroupProtocol.Classic), InlineData(GroupProtocol.Consumer)]
+    public async Task Degraded_while_the_rebalance_listener_blocks_a_revocation(GroupProtocol protocol)
+    {
+        var topic = brokers.NewTopic(BrokerKind.Barnabas, partitions: 2);
+        var listener = new RevocationBlocker();
+        using var host = await StartAsync(_port, barnabas => barnabas.AddConsumer<string, string>(
+                topic,
+                topic,
+                (_, _) => default,
+                options =>
+                {
+                    Quicken(options.Consumer);
+                    (options.Consumer.GroupProtocol, options.Consumer.HeartbeatIntervalMs) = (protocol, 100);
+                    options.Consumer.RebalanceListener = listener;
+                }
+            ));
+        await listener.Assigned.Task.WaitAsync(Polling.Limit);
+        await using var other = Consumers.Create(_port, topic, options => options.GroupProtocol = protocol);
+        other.Subscribe(topic);
+        var reading = other.TakeAsync(1);
+        try
+        {
+            await listener.Blocked.Task.WaitAsync(Polling.Limit);
+            await WaitForAsync(host, "a call of the rebalance listener");
+        }
+        finally
+        {
+            listener.Released.SetResult();
+        }
+
+        WrittenRecords.Write(_port, topic, 0, "a");
+        WrittenRecords.Write(_port, topic, 1, "b");
+        await reading;
+        await HostLog.WaitForHealthAsync(host, HealthStatus.Healthy);
+    }
+
     [Fact]
     public async Task Partition_that_waits_for_its_handler_is_not_reported()
     {
@@ -224,6 +260,27 @@ public sealed class PartitionHealthTests(BrokersFixture brokers)
             ("MaxBackoff", "00:00:00.1"),
             ("fetch.max.wait.ms", "50")
         );
+
+    private sealed class RevocationBlocker : IRebalanceListener
+    {
+        public TaskCompletionSource Assigned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Blocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
+        {
+            Assigned.TrySetResult();
+            return default;
+        }
+
+        public ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
+        {
+            Blocked.TrySetResult();
+            return new(Released.Task);
+        }
+    }
 
     private sealed class BlockingListener : IRebalanceListener
     {
