@@ -21,6 +21,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private readonly ParkedFetches _parked;
     private readonly PositionFinder _positions;
     private readonly List<PendingRevocation> _revocations = [];
+
+    // The partitions that are no longer assigned, but that the group cannot reassign until the listener's RevokedAsync has returned.
+    private readonly List<TopicPartition[]> _unreleased = [];
     private readonly RecordCursor _cursor;
     private readonly TopicWatch _topics;
     private readonly FetchWatch _fetches;
@@ -170,17 +173,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     /// <summary>Commits offsets that the application chose.</summary>
     public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFailure?> done) =>
-        Commits.Commit(
-            [
-                .. offsets.Select(each =>
-                    _assigned.GetValueOrDefault(each.Key)?.FindRunOf(each.Value) is { } run
-                        ? new ProcessedOffset(run, each.Value, each.Value == run.ProcessedTo ? run.ProcessedEpoch : -1)
-                        : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1)
-                ),
-            ],
-            Settings.CallTimeoutMs,
-            done
-        );
+        Commits.Commit([.. offsets.Select(each => Commits.Ledger.Attribute(each.Key, each.Value))], Settings.CallTimeoutMs, done);
 
     /// <summary>Rewinds each partition to its last committed offset, after a transaction was aborted.</summary>
     public void RewindUncommitted()
@@ -696,11 +689,17 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private IEnumerable<(TopicPartition, FetchObstacle)> FindObstacles(FetchWatch watch)
     {
+        var blocked = new FetchObstacle("a call of the rebalance listener has not returned");
+        foreach (var partition in _unreleased.SelectMany(revoked => revoked).Except(_assigned.Keys))
+        {
+            yield return (partition, blocked);
+        }
+
         foreach (var assigned in _assigned.Values)
         {
-            if (_listenerCalls.IsBusy && (assigned.AwaitsListener || assigned.IsRevoking))
+            if (_listenerCalls.IsBusy && assigned.AwaitsListener)
             {
-                yield return (assigned.TopicPartition, new FetchObstacle("a call of the rebalance listener has not returned"));
+                yield return (assigned.TopicPartition, blocked);
             }
             else if (_fetcher.FindObstacle(assigned, watch) is { } obstacle)
             {
@@ -818,7 +817,15 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             }
             else
             {
-                _listenerCalls.Add(listener => listener.RevokedAsync(owned), _ => revocation.Released());
+                _unreleased.Add(owned);
+                _listenerCalls.Add(
+                    listener => listener.RevokedAsync(owned),
+                    _ =>
+                    {
+                        _unreleased.Remove(owned);
+                        revocation.Released();
+                    }
+                );
             }
         });
     }

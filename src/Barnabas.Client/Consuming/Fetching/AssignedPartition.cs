@@ -22,7 +22,6 @@ internal enum PositionSource
 internal sealed class AssignedPartition(TopicPartition partition)
 {
     private List<Uuid>? _deletedTopicIds;
-    private PartitionRun? _deletedRun;
 
     public TopicPartition TopicPartition => partition;
 
@@ -148,13 +147,6 @@ internal sealed class AssignedPartition(TopicPartition partition)
     /// <summary>Whether a topic ID belongs to a deleted topic of this name.</summary>
     public bool IsDeleted(Uuid topicId) => _deletedTopicIds?.Contains(topicId) == true;
 
-    /// <summary>
-    /// Returns the run to which an offset from the application belongs, or null. After the topic was recreated, an offset that only the
-    /// deleted topic has reached belongs to that topic, so that committing it cannot skip new records.
-    /// </summary>
-    public PartitionRun? FindRunOf(long offset) =>
-        (Replaced ?? _deletedRun) is { } deleted && deleted.HasReached(offset) && Run?.HasReached(offset) != true ? deleted : Run;
-
     /// <summary>Moves the fetch position back to the unread part of data that is dropped.</summary>
     public void FetchAgain(CompletedFetch dropped) => (FetchOffset, FetchEpoch) = (dropped.Position, dropped.PositionEpoch);
 
@@ -164,7 +156,6 @@ internal sealed class AssignedPartition(TopicPartition partition)
         if (Replaced is { } replaced && replaced.TopicId != Run!.TopicId)
         {
             (_deletedTopicIds ??= []).Add(replaced.TopicId);
-            _deletedRun = replaced;
         }
 
         Replaced = null;

@@ -129,9 +129,6 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     /// </summary>
     public int ProcessedEpoch => Volatile.Read(ref _processedEpoch);
 
-    /// <summary>Whether the application has received or skipped all records before an offset.</summary>
-    public bool HasReached(long offset) => offset <= Math.Max(DeliveredTo, ProcessedTo);
-
     /// <summary>Advances <see cref="ProcessedTo"/>. Only one thread may call it at a time.</summary>
     public void MarkProcessed(long nextOffset, int leaderEpoch)
     {

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -206,19 +206,20 @@ public sealed class ResetTests(BrokersFixture brokers)
         Assert.Null(await consumer.GetCommittedOffsetAsync(at));
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Offset_belongs_to_the_deleted_topic_if_only_that_topic_has_reached_it(bool isConfirmed)
+    [Fact]
+    public void Offset_belongs_to_the_deleted_topic_if_only_that_topic_has_reached_it()
     {
-        var assigned = new AssignedPartition(new TopicPartition("orders", 0));
-        var deleted = assigned.StartRun(3, -1, new Uuid(1, 1));
-        var current = assigned.StartRun(1, -1, new Uuid(2, 2));
-        assigned.Replaced = deleted;
-        if (isConfirmed)
-        {
-            assigned.ConfirmFetch();
-        }
+        var (ledger, at, deleted, current) = (new CommitLedger(), new TopicPartition("orders", 0), new Uuid(1, 1), new Uuid(2, 2));
+        ledger.Begin(new PartitionRun(at, 0, -1) { TopicId = deleted, DeliveredTo = 4 }, -1);
+        ledger.End(at);
+        Assert.Equal([Uuid.Zero, deleted, Uuid.Zero], FindTopics(0, 4, 5));
 
-        Assert.Equal([current, deleted, deleted, current], new long[] { 1, 2, 3, 4 }.Select(assigned.FindRunOf));
+        // A seek back does not undo the progress in the new topic.
+        ledger.Begin(new PartitionRun(at, 0, -1) { TopicId = current, DeliveredTo = 2 }, -1);
+        ledger.Begin(new PartitionRun(at, 0, -1) { TopicId = current }, -1);
+        Assert.Equal([current, current, deleted, deleted, current], FindTopics(0, 2, 3, 4, 5));
+
+        IEnumerable<Uuid> FindTopics(params long[] offsets) => offsets.Select(offset => ledger.Attribute(at, offset).Topic.Id);
     }
 
     private static async Task RecreateAsync(int port, string topic, params string[] values)
