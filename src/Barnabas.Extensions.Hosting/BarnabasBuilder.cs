@@ -193,7 +193,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddRecordHandler(groupId, topic, configure, typeof(THandler), CreateScopedHandler<TKey, TValue, THandler>);
+        return AddRecordHandler(groupId, topic, configure, CreateScopedHandler<TKey, TValue, THandler>);
     }
 
     /// <summary>Registers a hosted consumer that passes each record to a delegate.</summary>
@@ -206,7 +206,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, handle.GetType(), _ => handle);
+    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that passes batches to a handler class, one at a time and each in a new service scope. See
@@ -223,7 +223,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IBatchHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddBatchHandler<TKey, TValue>(groupId, topic, configure, typeof(THandler), services => async (records, cancellationToken) =>
+        return AddBatchHandler<TKey, TValue>(groupId, topic, configure, services => async (records, cancellationToken) =>
             {
                 await using var scope = services.CreateAsyncScope();
                 await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(records, cancellationToken).ConfigureAwait(false);
@@ -240,7 +240,7 @@ public sealed class BarnabasBuilder
         string topic,
         Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null
-    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, handle.GetType(), _ => handle);
+    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that resolves the checks of half messages with a checker class, in a new service scope for each check.
@@ -277,10 +277,7 @@ public sealed class BarnabasBuilder
         )
         {
             var logger = CreateLogger(services, "Barnabas.Consumer");
-            return new(
-                typeof(TChecker),
-                deserializer.Bind(prepared => new CheckHandler<TKey, TValue>(CheckAsync, prepared, forwarder, logger).HandleAsync)
-            );
+            return new(deserializer.Bind(prepared => new CheckHandler<TKey, TValue>(CheckAsync, prepared, forwarder, logger).HandleAsync));
 
             async Task<LocalTransactionOutcome> CheckAsync(TransactionCheck<TKey, TValue> check, CancellationToken cancellationToken)
             {
@@ -395,13 +392,11 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        Type handlerType,
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
-                handlerType,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle(prepared.Deserialize(record), cancellationToken))
             );
         });
@@ -410,13 +405,11 @@ public sealed class BarnabasBuilder
         string groupId,
         string topic,
         Action<HandlingOptions>? configure,
-        Type handlerType,
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer<TKey, TValue>(groupId, topic, configure, (services, deserializer, _) =>
         {
             var handle = createHandler(services);
             return new Handlers(
-                handlerType,
                 deserializer.Bind(prepared => (record, cancellationToken) => handle([prepared.Deserialize(record)], cancellationToken)),
                 deserializer.BindBatch(handle)
             );

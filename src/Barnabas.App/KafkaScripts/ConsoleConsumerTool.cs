@@ -51,8 +51,12 @@ internal static class ConsoleConsumerTool
         }
 
         options.GroupId = arguments.GetValue("group") ?? options.GroupId;
+
+        // The client warns about a default that nobody has chosen, which Kafka's tool does not.
         options.OffsetReset =
-            arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest : options.OffsetReset;
+            arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest
+            : arguments.Client.Find("auto.offset.reset") is null ? OffsetReset.Latest
+            : options.OffsetReset;
         options.IsolationLevel = arguments.GetValue("isolation-level") switch
         {
             null => options.IsolationLevel,

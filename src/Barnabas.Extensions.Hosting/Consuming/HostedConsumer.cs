@@ -4,10 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>The application's handler. Immutable.</summary>
-/// <param name="Type">The handler's class or delegate type.</param>
 /// <param name="Record">The handler of single records. A batch handler has this form too, for retry topics.</param>
 /// <param name="Batch">The handler of batches, or null.</param>
-internal sealed record Handlers(Type Type, HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
+internal sealed record Handlers(HandlerSource<RawRecord> Record, HandlerSource<RawRecord[]>? Batch = null);
 
 /// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(

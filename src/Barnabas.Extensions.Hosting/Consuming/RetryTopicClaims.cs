@@ -10,8 +10,8 @@ internal sealed class RetryTopicClaims
 {
     private readonly List<Claim> _claims = [];
 
-    /// <summary>Records a consumer's retry topics. Handlers of one type in one group only get a warning for a shared topic.</summary>
-    /// <exception cref="ArgumentException">Another group or another type of handler already uses one of the topics.</exception>
+    /// <summary>Records a consumer's retry topics. Consumers of one group only get a warning for a shared topic.</summary>
+    /// <exception cref="ArgumentException">Another group already uses one of the topics.</exception>
     public void Add(string[] topics, HandlingOptions options, Handlers handlers, ILogger logger)
     {
         var groupId = options.Consumer.GroupId;
@@ -19,7 +19,7 @@ internal sealed class RetryTopicClaims
         {
             foreach (var other in FindInCluster(options).Where(claim => claim.RetryTopic == retryTopic))
             {
-                if (other.Options.Consumer.GroupId != groupId || other.Handlers.Type != handlers.Type)
+                if (other.Options.Consumer.GroupId != groupId)
                 {
                     throw new ArgumentException(
                         $"A consumer of group {groupId} shares the retry topic {retryTopic} with one of group "

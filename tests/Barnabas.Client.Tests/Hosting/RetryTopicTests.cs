@@ -21,20 +21,18 @@ public sealed class RetryTopicTests
         ("Consumer:auto.commit.interval.ms", "10"),
     ];
 
-    [Theory, InlineData("g", false), InlineData("other", true), InlineData("g", true)]
-    public async Task Shared_retry_topic_needs_one_group_and_one_handler(string secondGroup, bool hasSameHandler)
+    [Theory, InlineData("g"), InlineData("other")]
+    public async Task Shared_retry_topic_needs_one_group(string secondGroup)
     {
         await using var broker = await Consumers.StartBrokerAsync();
         var log = new HostLog();
         var starting = Hosts.StartAsync(broker.Port, (services, barnabas) =>
         {
             log.AddTo(services);
-            barnabas.AddConsumer<string, string>("g", "orders", Handle, RetryOnce);
-            _ = hasSameHandler
-                ? barnabas.AddConsumer<string, string>(secondGroup, "refunds", (record, token) => Handle(record, token), RetryOnce)
-                : barnabas.AddConsumer<string, byte[]>(secondGroup, "refunds", (_, _) => default, RetryOnce);
+            barnabas.AddConsumer<string, string>("g", "orders", (_, _) => default, RetryOnce);
+            barnabas.AddConsumer<string, byte[]>(secondGroup, "refunds", (_, _) => default, RetryOnce);
         });
-        if (secondGroup == "g" && hasSameHandler)
+        if (secondGroup == "g")
         {
             await Hosts.StopAsync(await starting);
             Assert.Equal(1, log.Count("share the retry topic retry"));
@@ -43,8 +41,6 @@ public sealed class RetryTopicTests
         {
             Assert.Contains("would reach the wrong handler", (await Assert.ThrowsAsync<ArgumentException>(() => starting)).Message);
         }
-
-        static ValueTask Handle(ConsumeRecord<string, string> record, CancellationToken cancellationToken) => default;
     }
 
     [Fact]
