@@ -67,6 +67,8 @@ internal sealed class SharePartition
     /// <summary>The error for requests that still refer to this object after it was closed; null until then.</summary>
     public ShareError? Failure { get; private set; }
 
+    private bool WasSuspended => Replica.Failure is not null || Replica.Suspensions != _suspensions;
+
     private Loop Loop => _group.Shard.Loop;
 
     private ShareDependencies Dependencies => _group.Shard.Dependencies;
@@ -122,6 +124,9 @@ internal sealed class SharePartition
         var epoch = Replica.State.LeaderEpoch;
         var error = epoch - _latestLeaderEpoch > 1 ? ErrorCode.NotLeaderOrFollower : Replica.CheckLeader(epoch);
         _latestLeaderEpoch = epoch;
+
+        // The dead-letter writer gives up during a suspension, which can end before this loop sees it.
+        error = error == ErrorCode.None && WasSuspended ? ErrorCode.NotLeaderOrFollower : error;
         if (error != ErrorCode.None)
         {
             Close(new ShareError(error == ErrorCode.KafkaStorageError ? error : ErrorCode.NotLeaderOrFollower));
@@ -439,8 +444,7 @@ internal sealed class SharePartition
 
         // After a move or a rewind, another object can load the state in the same leader epoch. Its read does not fence this write, so it
         // may deliver these records again.
-        var mayBeReplaced = Replica.Failure is not null || (Failure is not null && Replica.Suspensions != _suspensions);
-        Complete(_writing, mayBeReplaced ? new ShareError(ErrorCode.NotLeaderOrFollower) : error);
+        Complete(_writing, WasSuspended ? new ShareError(ErrorCode.NotLeaderOrFollower) : error);
         if (_records is null)
         {
             return;

@@ -410,6 +410,24 @@ public sealed class SharePartitionTests : IDisposable
         Assert.Equal("0: 0-1 Archived#1", _share.Stored);
     }
 
+    // The writer gives up while the replica is suspended, and its result can arrive after the suspension.
+    [Fact]
+    public void Dead_letter_is_written_again_after_a_short_suspension()
+    {
+        _share.EnableDeadLetters();
+        _share.Fetch("a");
+        _share.Acknowledge("a", 0, 3, Reject);
+        _share.Logs.OnShard(() =>
+        {
+            _share.Topic.TrySuspend(new(Barnabas.Base.ErrorCode.KafkaStorageError, "no space"));
+            _share.Letters.Dequeue().Done(0);
+            _share.Topic.Resume();
+        });
+        _share.Fetch("a");
+        Assert.Equal("0: 0-3 Archiving#1", _share.Stored);
+        Assert.Equal([new DeadLetterRange(0, 3, 1, IsRejected: true)], _share.Letters.Dequeue().Letters.Ranges);
+    }
+
     [Fact]
     public void Dead_letter_topic_is_ignored_below_share_version_2()
     {
