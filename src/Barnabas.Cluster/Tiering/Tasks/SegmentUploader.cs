@@ -42,8 +42,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
                 return;
             }
 
-            await CopyAsync(upload, catalog, await RecordStartAsync(upload));
-            _isCopied = IsSourceCurrent;
+            _isCopied = await CopyAsync(upload, catalog, await RecordStartAsync(upload)) && IsSourceCurrent;
             if (!_isCopied)
             {
                 Abandon();
@@ -168,14 +167,16 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             );
     }
 
-    private Procedure CopyAsync(SegmentUpload upload, SegmentCatalog catalog, object replay)
+    // Returns whether the store has the objects. The worker may have seen a suspension that has ended since.
+    private async Procedure<bool> CopyAsync(SegmentUpload upload, SegmentCatalog catalog, object replay)
     {
         var (segment, nowMs) = (Current!, owner.Loop.NowWallMs);
-        return CallAsync(done =>
+        var isStored = false;
+        await CallAsync(done =>
             Tier.Workers.Run(
                 TierWork.Upload,
                 segment.SizeBytes,
-                () => Copy(segment, upload, catalog, nowMs),
+                () => isStored = Copy(segment, upload, catalog, nowMs),
                 error =>
                 {
                     // The attempt must be watched even if this task has stopped.
@@ -184,17 +185,19 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
                 }
             )
         );
+        return isStored;
     }
 
     // Runs on a worker. A former leader deletes its objects immediately, because it may be shutting down.
-    private void Copy(RemoteSegment segment, SegmentUpload upload, SegmentCatalog catalog, long nowMs)
+    private bool Copy(RemoteSegment segment, SegmentUpload upload, SegmentCatalog catalog, long nowMs)
     {
         var leaderEpoch = _source.LeaderEpoch;
         if (owner.Replica.CheckLeader(leaderEpoch) != ErrorCode.None)
         {
-            return;
+            return false;
         }
 
+        bool isLeader;
         try
         {
             // An upload over a slow link is not a stall while it keeps reading.
@@ -203,11 +206,14 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         }
         finally
         {
-            if (owner.Replica.CheckLeader(leaderEpoch) != ErrorCode.None)
+            isLeader = owner.Replica.CheckLeader(leaderEpoch) == ErrorCode.None;
+            if (!isLeader)
             {
                 Tier.Objects.Delete(segment);
             }
         }
+
+        return isLeader;
     }
 
     private void Abandon()
