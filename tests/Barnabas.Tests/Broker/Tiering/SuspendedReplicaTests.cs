@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Tiering;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Tiering;
@@ -32,6 +33,27 @@ public sealed class SuspendedReplicaTests : TieredNodes
 
         Polling.Until(() => Partition.UploadedEnd == 2);
         Assert.Equal(3, ListObjects().Length);
+    }
+
+    [Fact]
+    public async Task Local_retention_waits_for_the_end_of_a_suspension()
+    {
+        await StartAsync("");
+        Partition.Write("abc");
+        Polling.Until(() => Partition.UploadedEnd == 2);
+        await OnShardAsync(() => Replica.TrySuspend(NoSpace));
+        await SetAsync("local.retention.bytes=0");
+        AwaitRounds();
+        var reads = Store.Count("Read", ".rsm-manifest");
+
+        var tiered = Replica.Extensions.Find<TieredReplica>()!;
+        await OnShardAsync(() => tiered.Update(tiered.Segments!));
+        AwaitRounds();
+        Assert.Equal(reads, Store.Count("Read", ".rsm-manifest"));
+
+        await OnShardAsync(Replica.Resume);
+        Polling.Until(() => Partition.LocalStart == 2);
+        Assert.True(Store.Count("Read", ".rsm-manifest") > reads);
     }
 
     private Task OnShardAsync(Action action)
