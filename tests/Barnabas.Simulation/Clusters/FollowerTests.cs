@@ -1,3 +1,5 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Replication.Fetchers;
@@ -45,6 +47,36 @@ public sealed class FollowerTests
         _leader.Start();
         _world.RunUntil(() => _world.AreInSync() && _world.AreEqual(), "all replicas have the high watermark");
         Assert.Contains(WholeClusterChecker.FollowerTruncated, _world.Faults.Kinds.Keys);
+    }
+
+    // The leader sends nothing for the position that its session has.
+    [Fact]
+    public void Follower_of_an_idle_partition_fetches_from_the_end_that_a_rewind_has_left()
+    {
+        var leader = _leader.Node!.Find(_world.TopicId, 0)!;
+        var followers = _world.Hosts.Take(_world.Size).Where(host => host != _leader).ToList();
+        var replica = followers[0].Node!.Find(_world.TopicId, 0)!;
+        _world.Network.Block(_leader.Address, followers[1].Address);
+        _world.RunFor(200);
+        _world.RunUntil(() => replica.View.LogEndOffset > leader.View.HighWatermark, "the follower has uncommitted records");
+        _world.Hosts.ToList().ForEach(host => _world.Network.Block(_world.ClientAddress, host.Address));
+        _world.RunFor(200);
+        _world.RunUntil(replica.PrepareTruncation, "no job uses the follower's files");
+        var (committedEnd, end) = (leader.View.HighWatermark, leader.View.LogEndOffset);
+        Assert.Equal((true, end), (committedEnd < end, replica.View.LogEndOffset));
+
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+                replica.TryRun(() =>
+                {
+                    replica.Log.TruncateTo(committedEnd);
+                    throw new DiskFullException("no space", 28);
+                })
+            )
+        );
+        _world.RunUntil(() => replica.View.LogEndOffset < end, "the follower truncates");
+        _world.RunFor(1_000);
+        Assert.Equal(end, replica.View.LogEndOffset);
     }
 
     [Theory, InlineData(false), InlineData(true)]
