@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Tests.Databases;
 using Barnabas.Shared;
 
@@ -131,6 +132,46 @@ public sealed class OutboxCaptureTests
         }
     }
 
+    [Fact]
+    public async Task One_acceptance_covers_the_pending_changes_of_an_interruption()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        await using var first = await database.StartAsync();
+        first.Run($"ALTER TABLE outbox RENAME TO away; {Event.Replace("outbox", "away")}");
+        await first.DisposeAsync();
+        database.Query($"{Event.Replace("outbox", "away")} ALTER TABLE away RENAME TO outbox");
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => ResumeAsync(database, first.Checkpoint));
+        database.Settings = database.Settings.Accepting(error.Message);
+
+        Assert.Equal(["Snapshot outbox"], await ResumeAsync(database, first.Checkpoint));
+    }
+
+    [Fact]
+    public async Task Table_that_is_filled_and_then_replaces_the_outbox_does_not_stop_a_lagging_capture()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query(
+            $"{Create.Replace("outbox", "next")} INSERT INTO next VALUES (1); DROP TABLE outbox; ALTER TABLE next RENAME TO outbox"
+        );
+
+        Assert.Equal(["Snapshot outbox"], await ResumeAsync(database, checkpoint));
+    }
+
+    [Fact]
+    public async Task Pending_events_under_a_name_that_left_the_settings_stop_the_capture()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query($"{Event} ALTER TABLE outbox RENAME TO events");
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.events") with { Tables = new TableFilter("public.events") };
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => ResumeAsync(database, checkpoint));
+
+        Assert.Contains("a name that the capture does not select", error.Message);
+    }
+
     [Theory]
     [InlineData("outbox2", "outbox2", "")]
     [InlineData("outbox2", "outbox", "")]
@@ -185,6 +226,25 @@ public sealed class OutboxCaptureTests
 
         Assert.Contains(problem, Assert.Single(await capture.CheckAsync(), finding => finding.IsError).Problem);
         Assert.Contains(problem, await capture.FailAsync());
+    }
+
+    private static PostgreSql.TestDatabase CreateWithAllTablesPublished(string tables)
+    {
+        var database = new PostgreSql.TestDatabase(
+            $"{Create} CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)"
+        );
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.outbox") with { Tables = new TableFilter(tables) };
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        return database;
+    }
+
+    /// <summary>Reads the pending changes between two listings, and returns the events.</summary>
+    private static async Task<string[]> ResumeAsync(PostgreSql.TestDatabase database, SourceCheckpoint checkpoint)
+    {
+        await using var stream = await PostgreSql.TestStream.StartAfterListingAsync(database, checkpoint);
+        var events = stream.Run();
+        await stream.ListAsync();
+        return [.. events, .. stream.Run()];
     }
 
     private static async Task<LiveCapture> CreateAsync()

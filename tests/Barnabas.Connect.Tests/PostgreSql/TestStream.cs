@@ -41,6 +41,22 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
     public static async Task<TestStream> StartAsync(TestDatabase database, SourceCheckpoint checkpoint) =>
         new(database, checkpoint, await RetryAsync(() => database.Source.ConnectAsync(checkpoint, default)));
 
+    /// <summary>Starts as the pipeline does, whose first listing precedes the pending changes.</summary>
+    public static async Task<TestStream> StartAfterListingAsync(TestDatabase database, SourceCheckpoint checkpoint)
+    {
+        var session = await RetryAsync(() => database.Source.ConnectAsync(checkpoint, default));
+        try
+        {
+            await session.ListTablesAsync(default);
+            return new(database, checkpoint, session);
+        }
+        catch
+        {
+            await session.DisposeAsync();
+            throw;
+        }
+    }
+
     /// <summary>Retries as the pipeline does, because a slow server may not yet have released the slot of a closed connection.</summary>
     public static async Task<T> RetryAsync<T>(Func<Task<T>> call)
     {

@@ -68,6 +68,24 @@ internal sealed class CatalogTracker
                 }
         );
 
+    /// <summary>Returns the names whose last listed table has an OID.</summary>
+    public IEnumerable<TableName> GetNames(uint oid)
+    {
+        lock (Lock)
+        {
+            if (_index?.Tables != _image.Tables)
+            {
+                _index = (_image.Tables, _image.Tables.ToLookup(entry => entry.Value.Oid, entry => entry.Key));
+            }
+
+            return _index!.Value.Names[oid];
+        }
+    }
+
+    /// <summary>Notes that a transaction has changed a table under a name that is not selected.</summary>
+    public void ObserveOmission(uint oid, ulong commitLsn) =>
+        Update(image => GetNames(oid).All(name => IsCovered(name, commitLsn)) ? image : image.WithOmittedChanges(oid, commitLsn));
+
     /// <summary>Notes that a transaction has changed a table under a selected name, which may not be its listed name.</summary>
     /// <param name="oid">The table.</param>
     /// <param name="name">Its name in the transaction.</param>
@@ -77,18 +95,13 @@ internal sealed class CatalogTracker
     {
         lock (Lock)
         {
-            if (_index?.Tables != _image.Tables)
-            {
-                _index = (_image.Tables, _image.Tables.ToLookup(entry => entry.Value.Oid, entry => entry.Key));
-            }
-
-            List<TableName> names = [.. _index!.Value.Names[oid].Where(other => other != name && !(isOutbox(other) && isOutbox(name)))];
+            List<TableName> names = [.. GetNames(oid).Where(other => other != name && !(isOutbox(other) && isOutbox(name)))];
             if (_image.Tables.TryGetValue(name, out TableBinding? owner) && owner.Oid != oid && !isOutbox(name))
             {
                 names.Add(name);
             }
 
-            names.RemoveAll(other => commitLsn < _snapshotLsns.GetValueOrDefault(other));
+            names.RemoveAll(other => IsCovered(other, commitLsn));
             _image = names.Count == 0 ? _image : _image with { Diverted = _image.Diverted.Union(names) };
         }
     }
@@ -174,4 +187,6 @@ internal sealed class CatalogTracker
             }
         }
     }
+
+    private bool IsCovered(TableName name, ulong commitLsn) => commitLsn < _snapshotLsns.GetValueOrDefault(name);
 }

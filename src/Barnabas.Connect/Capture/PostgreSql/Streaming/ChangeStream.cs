@@ -142,7 +142,7 @@ internal sealed class ChangeStream(
         }
         else
         {
-            catalog.Update(image => image.WithOmittedChanges(oid, _commit.Lsn));
+            catalog.ObserveOmission(oid, _commit.Lsn);
         }
     }
 
