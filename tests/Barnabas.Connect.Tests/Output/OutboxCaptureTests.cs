@@ -172,6 +172,37 @@ public sealed class OutboxCaptureTests
         Assert.Contains("a name that the capture does not select", error.Message);
     }
 
+    [Fact]
+    public async Task Pending_events_under_a_name_that_is_no_longer_an_outbox_cause_a_warning()
+    {
+        using var database = CreateWithAllTablesPublished("public.*");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query($"{Event} ALTER TABLE outbox RENAME TO events");
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.events");
+
+        await using var stream = await PostgreSql.TestStream.StartAfterListingAsync(database, checkpoint);
+
+        Assert.Equal(2, stream.Run().Length);
+        Assert.Contains("The outbox public.events has changes under the name public.outbox", Assert.Single(stream.Warnings));
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO away VALUES (1)", true)]
+    [InlineData(
+        "CREATE TABLE outbox (LIKE away INCLUDING ALL) PARTITION BY LIST (id); ALTER TABLE outbox ATTACH PARTITION away DEFAULT; " + Event,
+        false
+    )]
+    public async Task Renamed_outbox_causes_a_warning_only_if_its_changes_are_not_events(string sql, bool warns)
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        await using var stream = await database.StartAsync();
+
+        var events = stream.Run($"ALTER TABLE outbox RENAME TO away; {sql}");
+
+        Assert.Equal(warns, events.Length == 0);
+        Assert.Equal(warns, stream.Warnings.Any(warning => warning.Contains("has changes under an unselected name")));
+    }
+
     [Theory]
     [InlineData("outbox2", "outbox2", "")]
     [InlineData("outbox2", "outbox", "")]

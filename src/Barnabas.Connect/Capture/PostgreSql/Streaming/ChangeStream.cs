@@ -105,7 +105,7 @@ internal sealed class ChangeStream(
                 catalog.Flush(sink);
                 return sink.CommitAsync(_position);
             case 'R':
-                return DescribeAsync(relations.ReadRelationAsync(reader, _change.TransactionId ?? 0, cancellationToken));
+                return DescribeAsync(relations.ReadRelationAsync(reader, _change.TransactionId ?? 0, cancellationToken), described);
             case 'Y':
                 relations.ReadType(reader);
                 return default;
@@ -133,16 +133,30 @@ internal sealed class ChangeStream(
         await sink.BeginAsync(_position.ToString());
     }
 
-    private async ValueTask DescribeAsync(Task<uint> description)
+    private async ValueTask DescribeAsync(Task<uint> description, uint preceding)
     {
         uint oid = _described = await description;
-        if (relations.Get(oid) is { } relation)
+        Relation? relation = relations.Get(oid);
+        if (relation is not null)
         {
             catalog.ObserveName(relation.Root?.Table.Oid ?? oid, relation.Table.Name, _commit.Lsn, isOutbox);
         }
         else
         {
             catalog.ObserveOmission(oid, _commit.Lsn);
+        }
+
+        // A partition follows the description of its table, and its changes have that table's name.
+        if (preceding == 0 && (relation is null || !isOutbox(relation.Table.Name)))
+        {
+            foreach (TableName outbox in catalog.GetNames(oid).Where(isOutbox))
+            {
+                string name = relation is null ? "an unselected name" : $"the name {relation.Table.Name}";
+                warnings.Warn(
+                    $"The outbox {outbox} has changes under {name}, which are not published as events. If they are events, add that "
+                        + "name to tables and outbox.tables, and let the application repeat them."
+                );
+            }
         }
     }
 
