@@ -147,6 +147,29 @@ public sealed class CatalogTests
         Assert.Equal("Interrupted 1", Compare(tracker.Image, renamed));
     }
 
+    [Theory]
+    [InlineData(false, "Interrupted 1")]
+    [InlineData(true, "")]
+    public void Change_of_another_table_under_a_name_interrupts_it_unless_it_is_an_outbox(bool isOutbox, string expected)
+    {
+        var tracker = new CatalogTracker(Write(Start), new WarningLog());
+
+        tracker.ObserveName(9, Plain.Name, 800, _ => isOutbox);
+
+        Assert.Equal(expected, Compare(tracker.Image, Plain, Parted));
+    }
+
+    [Fact]
+    public void Listing_keeps_a_diversion_that_follows_its_comparison()
+    {
+        var tracker = new CatalogTracker(Write(Start), new WarningLog());
+        var before = tracker.Image;
+        tracker.ObserveName(1, new TableName("public", "c"), 800, _ => false);
+
+        Assert.True(tracker.TryAdvance(before, before.WithListing([Plain], [], []), [], [], []));
+        Assert.Equal("Interrupted 1", Compare(tracker.Image, Plain));
+    }
+
     [Fact]
     public void Every_part_has_its_stored_form()
     {

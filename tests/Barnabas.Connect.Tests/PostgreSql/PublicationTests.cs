@@ -168,7 +168,11 @@ public sealed class PublicationTests
             ["Insert t (1)"],
             stream.Run($"{Table} PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t DEFAULT; INSERT INTO t VALUES (1)")
         );
+
+        // Each change of the table's definition repeats the description of the partition.
+        stream.Run("ALTER TABLE t ADD note text; INSERT INTO t VALUES (2)");
         Assert.Empty(await stream.ListAsync());
+        Assert.Single(stream.Checkpoint.State.Keys, key => key.Contains("streamed"));
 
         stream.Run(string.Format(sql, database.Name));
         await stream.ListAsync();
