@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Tests.Databases;
 using Barnabas.Shared;
 
@@ -131,6 +132,77 @@ public sealed class OutboxCaptureTests
         }
     }
 
+    [Fact]
+    public async Task One_acceptance_covers_the_pending_changes_of_an_interruption()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        await using var first = await database.StartAsync();
+        first.Run($"ALTER TABLE outbox RENAME TO away; {Event.Replace("outbox", "away")}");
+        await first.DisposeAsync();
+        database.Query($"{Event.Replace("outbox", "away")} ALTER TABLE away RENAME TO outbox");
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => ResumeAsync(database, first.Checkpoint));
+        database.Settings = database.Settings.Accepting(error.Message);
+
+        Assert.Equal(["Snapshot outbox"], await ResumeAsync(database, first.Checkpoint));
+    }
+
+    [Fact]
+    public async Task Table_that_is_filled_and_then_replaces_the_outbox_does_not_stop_a_lagging_capture()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query(
+            $"{Create.Replace("outbox", "next")} INSERT INTO next VALUES (1); DROP TABLE outbox; ALTER TABLE next RENAME TO outbox"
+        );
+
+        Assert.Equal(["Snapshot outbox"], await ResumeAsync(database, checkpoint));
+    }
+
+    [Fact]
+    public async Task Pending_events_under_a_name_that_left_the_settings_stop_the_capture()
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query($"{Event} ALTER TABLE outbox RENAME TO events");
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.events") with { Tables = new TableFilter("public.events") };
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => ResumeAsync(database, checkpoint));
+
+        Assert.Contains("a name that the capture does not select", error.Message);
+    }
+
+    [Fact]
+    public async Task Pending_events_under_a_name_that_is_no_longer_an_outbox_cause_a_warning()
+    {
+        using var database = CreateWithAllTablesPublished("public.*");
+        var checkpoint = await database.Source.InitializeAsync(default);
+        database.Query($"{Event} ALTER TABLE outbox RENAME TO events");
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.events");
+
+        await using var stream = await PostgreSql.TestStream.StartAfterListingAsync(database, checkpoint);
+
+        Assert.Equal(2, stream.Run().Length);
+        Assert.Contains("The outbox public.events has changes under the name public.outbox", Assert.Single(stream.Warnings));
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO away VALUES (1)", true)]
+    [InlineData(
+        "CREATE TABLE outbox (LIKE away INCLUDING ALL) PARTITION BY LIST (id); ALTER TABLE outbox ATTACH PARTITION away DEFAULT; " + Event,
+        false
+    )]
+    public async Task Renamed_outbox_causes_a_warning_only_if_its_changes_are_not_events(string sql, bool warns)
+    {
+        using var database = CreateWithAllTablesPublished("public.outbox");
+        await using var stream = await database.StartAsync();
+
+        var events = stream.Run($"ALTER TABLE outbox RENAME TO away; {sql}");
+
+        Assert.Equal(warns, events.Length == 0);
+        Assert.Equal(warns, stream.Warnings.Any(warning => warning.Contains("has changes under an unselected name")));
+    }
+
     [Theory]
     [InlineData("outbox2", "outbox2", "")]
     [InlineData("outbox2", "outbox", "")]
@@ -185,6 +257,25 @@ public sealed class OutboxCaptureTests
 
         Assert.Contains(problem, Assert.Single(await capture.CheckAsync(), finding => finding.IsError).Problem);
         Assert.Contains(problem, await capture.FailAsync());
+    }
+
+    private static PostgreSql.TestDatabase CreateWithAllTablesPublished(string tables)
+    {
+        var database = new PostgreSql.TestDatabase(
+            $"{Create} CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)"
+        );
+        database.Settings = database.Settings.WithOutput("outbox.tables=public.outbox") with { Tables = new TableFilter(tables) };
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        return database;
+    }
+
+    /// <summary>Reads the pending changes between two listings, and returns the events.</summary>
+    private static async Task<string[]> ResumeAsync(PostgreSql.TestDatabase database, SourceCheckpoint checkpoint)
+    {
+        await using var stream = await PostgreSql.TestStream.StartAfterListingAsync(database, checkpoint);
+        var events = stream.Run();
+        await stream.ListAsync();
+        return [.. events, .. stream.Run()];
     }
 
     private static async Task<LiveCapture> CreateAsync()
