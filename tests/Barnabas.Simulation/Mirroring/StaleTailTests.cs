@@ -11,7 +11,7 @@ namespace Barnabas.Simulation.Mirroring;
 [Trait("Category", "Slow")]
 public sealed class StaleTailTests
 {
-    [Fact(Skip = "The comparison of the logs elects the replica with the stale tail.")]
+    [Fact]
     public void Promoted_log_keeps_its_end_after_a_crash_of_all_replicas()
     {
         var plan = new FeaturePlan(157) { Features = Feature.Mirror | Feature.Transactions };
@@ -35,15 +35,16 @@ public sealed class StaleTailTests
             (MirrorKeys.SyncIntervalMs, "300")
         );
         west.AwaitTopic();
-        west.RunFor(1_000);
+        source.StartWriters();
+        west.RunUntil(() => west.GetReplicas(0).Count(replica => replica.View.HighWatermark > 0) == 3, "the first records are mirrored");
 
-        // Only the leader mirrors the first records, which include an open transaction.
+        // Only the leader mirrors the next records, which include an open transaction.
         var stale = west.Hosts.Single(host => GetReplica(host).State.IsLeader);
         var others = west.Hosts.Where(host => host != stale).ToList();
         others.ForEach(other => west.Network.Block(stale.Address, other.Address));
-        source.StartWriters();
+        var commonEnd = GetReplica(stale).View.LogEndOffset;
         west.RunUntil(
-            () => GetReplica(stale).Log.DescribeProducers().Any(producer => producer.TransactionFirstOffset >= 0),
+            () => GetReplica(stale).Log.DescribeProducers().Any(producer => producer.TransactionFirstOffset >= commonEnd + 4),
             "the leader has an open transaction"
         );
         stale.Stop(StopKind.ProcessCrash);

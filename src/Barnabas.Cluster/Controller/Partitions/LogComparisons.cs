@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
@@ -86,7 +87,7 @@ internal sealed class LogComparisons
                 continue;
             }
 
-            var leaderId = Choose(logs, lastId);
+            var leaderId = Choose(image, topic, logs, lastId);
             election.ElectCompared(topic, key.Index, leaderId, decision);
             if (leaderId == lastId && absent.IsEmpty)
             {
@@ -122,7 +123,7 @@ internal sealed class LogComparisons
 
         var logs = comparison.GetElectable(image, election, partition);
         var lastId = election.FindFirstAvailable(partition, partition.LastKnownElr);
-        return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(logs, lastId) : lastId;
+        return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(image, topic, logs, lastId) : lastId;
     }
 
     // The number of heartbeats grows with the number of waiting partitions, so checking all of them each time would be quadratic.
@@ -138,11 +139,14 @@ internal sealed class LogComparisons
     }
 
     // A higher epoch alone proves nothing, because a later leader may have committed other records of a lower epoch at the same offsets.
-    private static int Choose(Dictionary<int, LogEnd> logs, int lastId) =>
-        logs.Where(log => lastId == LeaderElection.NoBroker || LogEnds.Continues(log.Value, logs[lastId]))
+    private static int Choose(MetadataImage image, TopicImage topic, Dictionary<int, LogEnd> logs, int lastId) =>
+        logs.Where(log => lastId == LeaderElection.NoBroker || MayReplace(image, topic, logs[lastId], log.Value))
             .OrderByDescending(log => LogEnds.GetRank(log.Value))
             .Select(log => log.Key)
             .FirstOrDefault(lastId);
+
+    private static bool MayReplace(MetadataImage image, TopicImage topic, LogEnd last, LogEnd other) =>
+        LogEnds.Continues(other, last) && TopicPolicy.All.All(policy => policy.MayElectLonger(image, topic.Name, last, other));
 
     private static bool MayReport(MetadataImage image, PartitionImage partition, int id) =>
         image.Brokers.Find(id) is { } broker && LogEnds.AreReportedBy(broker) && broker.IsDirectoryOnline(partition.GetDirectory(id));

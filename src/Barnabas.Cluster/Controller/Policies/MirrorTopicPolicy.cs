@@ -5,6 +5,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Protocol.Mirroring;
 using static Barnabas.Protocol.Mirroring.MirrorTopicSettings;
+using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
 
 namespace Barnabas.Cluster.Controller.Policies;
 
@@ -53,6 +54,24 @@ internal sealed class MirrorTopicPolicy : TopicPolicy
         {
             new LeaderElection(controller.Image, controller.Settings).BumpEpochs(topic, decision);
         }
+    }
+
+    /// <summary>
+    /// A replica that was down during a promotion can have mirrored more records, which must not extend the stored ends. Only local records
+    /// are worth electing beyond those ends, and they begin with a new epoch.
+    /// </summary>
+    public override bool MayElectLonger(MetadataImage image, string topic, LogEnd last, LogEnd longer)
+    {
+        var (settings, index) = (image.Configs.FindMirrorTopic(topic), last.PartitionIndex);
+        if (settings is not { State: MirrorState.Promoting or MirrorState.Promoted } || settings.GetEnd(index) < 0)
+        {
+            return true;
+        }
+
+        var promotedEnd = settings.GetPromotedEnd(index);
+        return last.EndOffset < settings.GetEnd(index)
+            || longer.EndOffset == last.EndOffset
+            || (promotedEnd >= 0 && (last.EndOffset > promotedEnd || longer.LastEpochs.Exists(epoch => epoch.StartOffset >= promotedEnd)));
     }
 
     /// <summary>Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.</summary>
