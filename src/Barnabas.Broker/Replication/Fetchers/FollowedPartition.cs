@@ -13,7 +13,8 @@ internal sealed class FollowedPartition
     /// </summary>
     public FollowedPartition(Replica replica, int leaderEpoch, Loop loop, Action<FollowedPartition> applied)
     {
-        Suspensions = replica.Suspensions;
+        var suspensions = replica.Suspensions;
+        Suspensions = replica.Failure is null ? suspensions : -1;
         Replica = replica;
         LeaderEpoch = leaderEpoch;
         var appliedTask = new ActionTask(() => applied(this));
@@ -22,7 +23,7 @@ internal sealed class FollowedPartition
 
     public Replica Replica { get; }
 
-    /// <summary>The replica's count when fetching began.</summary>
+    /// <summary>The replica's count when fetching began, or -1 if it was suspended again by then.</summary>
     public int Suspensions { get; }
 
     /// <summary>The partition's key in fetch requests.</summary>

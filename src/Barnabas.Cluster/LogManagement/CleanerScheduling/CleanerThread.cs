@@ -212,6 +212,13 @@ internal sealed class CleanerThread
         var replica = _replica!;
         OnShard(replica, () =>
         {
+            // The log of a suspended replica belongs to another thread.
+            if (IsOffline(replica))
+            {
+                Post(Abort);
+                return;
+            }
+
             replica.Log.Compaction.Complete(job);
             Post(() => End(CleaningResult.Done));
         });
