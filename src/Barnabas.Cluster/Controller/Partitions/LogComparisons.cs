@@ -107,7 +107,7 @@ internal sealed class LogComparisons
         if (reelectedCount > 0)
         {
             stateMachine.Settings.Warn(
-                $"all replicas have crashed: electing the last leaders, whose logs are the longest (partitions: {reelectedCount})"
+                $"all replicas have crashed: electing the last leaders, because no other log is better (partitions: {reelectedCount})"
             );
         }
     }

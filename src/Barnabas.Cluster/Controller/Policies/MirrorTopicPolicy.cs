@@ -57,21 +57,17 @@ internal sealed class MirrorTopicPolicy : TopicPolicy
     }
 
     /// <summary>
-    /// A replica that was down during a promotion can have mirrored more records, which must not extend the stored ends. Only local records
-    /// are worth electing beyond those ends, and they begin with a new epoch.
+    /// A replica that was down during a promotion can have mirrored more records, which must not extend the stored ends. It continues the
+    /// last leader's log only if that ends with the mirrored records. Local records differ, because they begin with a new epoch.
     /// </summary>
     public override bool MayElectLonger(MetadataImage image, string topic, LogEnd last, LogEnd longer)
     {
         var (settings, index) = (image.Configs.FindMirrorTopic(topic), last.PartitionIndex);
-        if (settings is not { State: MirrorState.Promoting or MirrorState.Promoted } || settings.GetEnd(index) < 0)
-        {
-            return true;
-        }
-
-        var promotedEnd = settings.GetPromotedEnd(index);
-        return last.EndOffset < settings.GetEnd(index)
+        return settings is not { State: MirrorState.Promoting or MirrorState.Promoted }
+            || last.EndOffset != settings.GetEnd(index)
             || longer.EndOffset == last.EndOffset
-            || (promotedEnd >= 0 && (last.EndOffset > promotedEnd || longer.LastEpochs.Exists(epoch => epoch.StartOffset >= promotedEnd)));
+            || last.HasHole
+            || (settings.GetPromotedEnd(index) is >= 0 and var end && longer.LastEpochs.Exists(epoch => epoch.StartOffset >= end));
     }
 
     /// <summary>Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.</summary>
