@@ -87,8 +87,8 @@ internal static partial class Log
     [LoggerMessage(
         18,
         LogLevel.Warning,
-        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so a retry can exceed its handler's Concurrency, "
-            + "and can end in the other dead-letter topic. Give each consumer its own retry topics"
+        "Two consumers of group {GroupId} share the retry topic {RetryTopic}, so a retry can get the other's delay, concurrency, "
+            + "later retry topics and dead-letter topic. Give each consumer its own retry topics"
     )]
     public static partial void SharedRetryTopic(ILogger logger, string? groupId, string retryTopic);
 

@@ -15,6 +15,7 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
 {
     private const string Prefix = "barnabas.failed.",
         Topic = Prefix + "topic",
+        Group = Prefix + "group",
         Error = Prefix + "error",
         Retries = Prefix + "retries",
         Consumer = Prefix + "consumer";
@@ -53,8 +54,11 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
     public static string NameConsumer(string? groupId, string topic) => $"{groupId}/{topic}";
 
     /// <summary>Returns the name of the consumer that has sent a record to a retry topic, or null if the record lacks it.</summary>
-    public static string? FindConsumer(RawRecord record) =>
-        record.Headers.TryGetLast(Consumer, out var name) && name.HasValue ? Encoding.UTF8.GetString(name.Span) : null;
+    public static string? FindConsumer(RawRecord record) => FindText(record, Consumer);
+
+    /// <summary>Returns the name of the consumer in which a record has failed first, or null if the record lacks it.</summary>
+    public static string? FindOrigin(RawRecord record) =>
+        FindText(record, Topic) is { } topic ? NameConsumer(FindText(record, Group), topic) : null;
 
     /// <summary>Starts checking in the background that the consumer can write its topics.</summary>
     public void Start() => _check?.Start();
@@ -111,6 +115,9 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
 
         await producer.SendAsync(record, cancellationToken).ConfigureAwait(false);
     }
+
+    private static string? FindText(RawRecord record, string header) =>
+        record.Headers.TryGetLast(header, out var value) && value.HasValue ? Encoding.UTF8.GetString(value.Span) : null;
 
     /// <summary>Sends a record, with fewer added headers if it is too large with them. Its key would otherwise stay blocked.</summary>
     private async Task SendAsync(
@@ -176,7 +183,7 @@ internal sealed class FailedRecordForwarder : IAsyncDisposable
             headers.Add(CreateHeader(Prefix + "partition", record.Partition.Partition));
             headers.Add(CreateHeader(Prefix + "offset", record.Offset));
             headers.Add(CreateHeader(Prefix + "timestamp", record.TimestampMs));
-            headers.Add(CreateHeader(Prefix + "group", _groupId));
+            headers.Add(CreateHeader(Group, _groupId));
         }
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.

@@ -11,12 +11,20 @@ internal sealed class RetryTopicClaims
     private readonly List<Claim> _claims = [];
 
     /// <summary>Records a consumer's retry topics. Consumers of one group only get a warning for a shared topic.</summary>
-    /// <exception cref="ArgumentException">Another group already uses one of the topics.</exception>
+    /// <exception cref="ArgumentException">Another group already uses one of the topics, or the topics form a cycle.</exception>
     public void Add(string[] topics, HandlingOptions options, Handlers handlers, ILogger logger)
     {
         var groupId = options.Consumer.GroupId;
-        foreach (var retryTopic in options.GetRetryTopics().Select(retry => retry.Topic).Distinct())
+        foreach (var retryTopic in ListRetryTopics(options).Distinct())
         {
+            if (ListLater(options, retryTopic).FirstOrDefault(later => CanReach(options, later, retryTopic)) is { } returning)
+            {
+                throw new ArgumentException(
+                    $"Consumers of group {groupId} use the retry topics {retryTopic} and {returning} in different orders, so a failing "
+                        + "record could be forwarded endlessly. Give each consumer its own retry topics."
+                );
+            }
+
             foreach (var other in FindInCluster(options).Where(claim => claim.RetryTopic == retryTopic))
             {
                 if (other.Options.Consumer.GroupId != groupId)
@@ -30,9 +38,9 @@ internal sealed class RetryTopicClaims
 
                 Log.SharedRetryTopic(logger, groupId, retryTopic);
             }
-
-            _claims.Add(new(retryTopic, topics, options, handlers));
         }
+
+        _claims.AddRange(ListRetryTopics(options).Distinct().Select(retryTopic => new Claim(retryTopic, topics, options, handlers)));
     }
 
     /// <summary>
@@ -51,10 +59,16 @@ internal sealed class RetryTopicClaims
             }
         }
 
+        // A record of an earlier release names only the first consumer. That identifies the handler if it shares a retry topic with this one.
+        var sharers = FindInCluster(options)
+            .Where(claim => ListRetryTopics(options).Contains(claim.RetryTopic))
+            .SelectMany(claim => claim.Topics.Select(topic => FailedRecordForwarder.NameConsumer(claim.Options.Consumer.GroupId, topic)))
+            .ToHashSet();
         var hasWarned = false;
         return (record, cancellationToken) =>
         {
-            var consumer = FailedRecordForwarder.FindConsumer(record);
+            var consumer = FailedRecordForwarder.FindConsumer(record)
+                ?? (FailedRecordForwarder.FindOrigin(record) is { } origin && sharers.Contains(origin) ? origin : null);
             var source = consumer is null ? own.Record : sources.GetValueOrDefault(consumer);
             if (source is null && !Interlocked.Exchange(ref hasWarned, true))
             {
@@ -64,6 +78,17 @@ internal sealed class RetryTopicClaims
             return (source ?? own.Record)(record, cancellationToken);
         };
     }
+
+    private static IEnumerable<string> ListRetryTopics(HandlingOptions options) => options.GetRetryTopics().Select(retry => retry.Topic);
+
+    private static IEnumerable<string> ListLater(HandlingOptions options, string retryTopic) =>
+        ListRetryTopics(options).Distinct().SkipWhile(topic => topic != retryTopic).Skip(1);
+
+    // The claims have no cycle yet, so the search ends.
+    private bool CanReach(HandlingOptions options, string from, string to) =>
+        from == to
+        || FindInCluster(options)
+            .Any(claim => claim.RetryTopic == from && ListLater(claim.Options, from).Take(1).Any(next => CanReach(options, next, to)));
 
     private IEnumerable<Claim> FindInCluster(HandlingOptions options) =>
         _claims.Where(claim =>

@@ -90,6 +90,59 @@ public sealed class RetryTopicTests
     }
 
     [Fact]
+    public async Task Retry_of_an_earlier_release_returns_to_its_own_handler()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        string[] topics = ["orders", "refunds"];
+        foreach (var topic in topics)
+        {
+            await WriteWithOriginAsync(broker.Port, "retry", topic);
+        }
+
+        var handled = new ConcurrentDictionary<long, string>();
+        var host = await Hosts.StartAsync(
+            broker.Port,
+            (_, barnabas) =>
+                Array.ForEach(topics, topic =>
+                    barnabas.AddConsumer<string, string>("old", topic, (record, _) => Handle(topic, record), RetryOnce)
+                ),
+            QuickGroup
+        );
+        Polling.Until(() => handled.Count == 2);
+        await Hosts.StopAsync(host);
+        Assert.Equal(topics, handled.OrderBy(each => each.Key).Select(each => each.Value));
+
+        ValueTask Handle(string topic, ConsumeRecord<string, string> record)
+        {
+            handled[record.Offset] = topic;
+            return default;
+        }
+    }
+
+    [Fact]
+    public async Task Shared_retry_topics_must_not_form_a_cycle()
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        var starting = Hosts.StartAsync(broker.Port, (_, barnabas) =>
+        {
+            foreach (var (first, second) in new[] { ("a", "b"), ("b", "c"), ("c", "a") })
+            {
+                barnabas.AddConsumer<string, string>(
+                    "g",
+                    $"input-{first}",
+                    (_, _) => default,
+                    options =>
+                    {
+                        options.RetryTopics.Add(new(first, TimeSpan.Zero));
+                        options.RetryTopics.Add(new(second, TimeSpan.Zero));
+                    }
+                );
+            }
+        });
+        Assert.Contains("c and a in different orders", (await Assert.ThrowsAsync<ArgumentException>(() => starting)).Message);
+    }
+
+    [Fact]
     public async Task Consumers_of_different_clusters_may_use_one_name_for_their_retry_topics()
     {
         await using EmbeddedBroker home = await Consumers.StartBrokerAsync(),
