@@ -59,7 +59,7 @@ internal sealed class RetryTopicClaims
             }
         }
 
-        // A record of an earlier release names only the first consumer. That identifies the handler if it shares a retry topic with this one.
+        // A record of an earlier release names only the first consumer. That identifies the handler only in a shared retry topic.
         var sharers = FindInCluster(options)
             .Where(claim => ListRetryTopics(options).Contains(claim.RetryTopic))
             .SelectMany(claim => claim.Topics.Select(topic => FailedRecordForwarder.NameConsumer(claim.Options.Consumer.GroupId, topic)))

@@ -33,10 +33,8 @@ internal sealed class ReachedOffsets
     public Uuid? FindTopicId(TopicPartition partition, long offset)
     {
         var (latest, earlier) = _reached.GetValueOrDefault(partition);
-        return offset == 0 ? null
-            : offset <= latest.Offset ? latest.TopicId
-            : offset <= earlier.Offset ? earlier.TopicId
-            : null;
+        var reach = offset <= latest.Offset ? latest : earlier;
+        return offset != 0 && offset <= reach.Offset ? reach.TopicId : null;
     }
 
     private readonly record struct Reach(Uuid TopicId, long Offset);
