@@ -432,7 +432,14 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     {
         Release(move);
         move.Copy = null;
-        if (await AssignAsync(move, move.From) is not ErrorCode.None and var error)
+        ErrorCode error;
+        while ((error = await AssignAsync(move, move.From)) == ErrorCode.KafkaStorageError)
+        {
+            // The controller's disk is full, which ends without a restart of this broker.
+            await Steps.DelayAsync(RetryUs);
+        }
+
+        if (error != ErrorCode.None)
         {
             ReportFailure(
                 move,

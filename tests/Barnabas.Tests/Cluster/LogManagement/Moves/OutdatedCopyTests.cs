@@ -260,7 +260,14 @@ public sealed class OutdatedCopyTests : IDisposable
         Assert.Equal(4, _fixture.Find()!.View.LogEndOffset);
     }
 
-    private void FailPromotion(bool failsDisk)
+    [Fact]
+    public void Source_returns_after_a_failed_promotion_although_the_controller_was_full()
+    {
+        FailPromotion(failsDisk: true, ErrorCode.KafkaStorageError);
+        Assert.Null(_fixture.Find()!.Failure);
+    }
+
+    private void FailPromotion(bool failsDisk, ErrorCode firstResponse = ErrorCode.None)
     {
         _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Disk.Before = (call, _) =>
@@ -275,8 +282,8 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.WithholdsResponses = true;
         _fixture.Advance(1);
         var isWaiting = _fixture.Find()!.Failure is not null;
-        _fixture.Respond();
-        _fixture.Advance(1);
+        _fixture.Respond(firstResponse);
+        _fixture.Advance(firstResponse == ErrorCode.None ? 1 : 1_000);
         _fixture.Fill(2);
         Assert.Equal(failsDisk, isWaiting);
     }
