@@ -246,6 +246,8 @@ internal sealed class Comparison(Options options) : IDisposable
         var contender = new Contender(name, BenchBroker.CreateCluster(program, setup, Path.Combine(_folder, name)))
         {
             Program = executable,
+            Commands = program,
+            Settings = options.Settings ?? "",
             ClientDriver = (name == Contender.Baseline ? options.BaselineClient : null) ?? typeof(ClientDriver).Assembly.Location,
             Clients = _clients ??= new JavaClients(_folder),
             Scale = options.Scale,
@@ -253,7 +255,7 @@ internal sealed class Comparison(Options options) : IDisposable
             MemoryLimitBytes = limitBytes,
         };
         _running.Add(contender);
-        Array.ForEach(contender.Nodes, node => node.Configure(options.Settings ?? ""));
+        Array.ForEach(contender.Nodes, node => node.Configure(contender.Settings));
         if (setup.IsStarted)
         {
             Attribute(contender, contender.Start);

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Barnabas.Compare;
 using Barnabas.Compare.Workloads;
 using Barnabas.Compare.Workloads.DotNet;
+using Barnabas.Compare.Workloads.Outages;
 
 if (args is [ClientDriver.Command])
 {
@@ -13,6 +14,12 @@ if (args is [ClientDriver.Command])
 
 try
 {
+    if (args is [OutageRound.Command, var plan])
+    {
+        await OutageRound.RunAsync(plan);
+        return 0;
+    }
+
     if (args.Intersect(["-h", "--help"]).Any())
     {
         Console.WriteLine(Options.Usage);

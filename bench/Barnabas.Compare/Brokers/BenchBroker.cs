@@ -3,36 +3,46 @@ using System.Net.Sockets;
 
 namespace Barnabas.Compare.Brokers;
 
+/// <summary>A separate host for a node, on which it may exit without failing the workload. Immutable.</summary>
+/// <param name="Host">The address of the listeners.</param>
+/// <param name="Data">The log directory.</param>
+/// <param name="Launcher">The words before a command that run it on the host, under the same process ID.</param>
+internal sealed record NodePlace(string Host, string Data, string[] Launcher);
+
 /// <summary>
-/// A combined broker and controller on free loopback ports. Barnabas and Apache Kafka get the same properties. Owned by the main thread.
+/// A combined broker and controller on free ports. Barnabas and Apache Kafka get the same properties. Owned by the main thread.
 /// </summary>
 internal sealed class BenchBroker : IDisposable
 {
     private readonly BrokerProgram _program;
     private readonly BrokerSetup _setup;
     private readonly (string Name, string Protocol, int Port)[] _listeners;
+    private readonly string _path;
+    private readonly NodePlace? _place;
     private ChildProcess? _process;
 
-    private BenchBroker(BrokerProgram program, BrokerSetup setup, string data, int id)
+    private BenchBroker(BrokerProgram program, BrokerSetup setup, string path, int id, NodePlace? place)
     {
-        (_program, _setup, Data, Id) = (program, setup, data, id);
+        (_program, _setup, _path, Id, _place) = (program, setup, path, id, place);
         var listeners = Split($"PLAINTEXT:PLAINTEXT CONTROLLER:PLAINTEXT {(setup.UsesTls ? "SSL:SSL" : "")} {setup.Listeners}");
         _listeners = [.. listeners.Select(listener => listener.Split(':')).Select(parts => (parts[0], parts[1], FreePorts.Take()))];
     }
 
     public int Id { get; }
 
+    public string Host => _place?.Host ?? "127.0.0.1";
+
     /// <summary>The port of the plaintext listener.</summary>
     public int Port => _listeners[0].Port;
 
     /// <summary>The address of the plaintext listener.</summary>
-    public string Address => $"127.0.0.1:{Port}";
+    public string Address => $"{Host}:{Port}";
 
     /// <summary>The log directory.</summary>
-    public string Data { get; }
+    public string Data => _place?.Data ?? _path;
 
     /// <summary>The working directory.</summary>
-    public string Folder => Path.GetDirectoryName(Data)!;
+    public string Folder => Path.GetDirectoryName(_path)!;
 
     public bool IsRunning => _process is { IsRunning: true };
 
@@ -45,14 +55,14 @@ internal sealed class BenchBroker : IDisposable
     /// <summary>The last lines that the broker has printed.</summary>
     public string RecentOutput => _process?.RecentOutput ?? "";
 
-    private string Properties => $"{Data}.properties";
+    private string Properties => $"{_path}.properties";
 
-    /// <summary>Configures the nodes of one cluster, whose log directories start with the path <paramref name="data"/>.</summary>
-    public static BenchBroker[] CreateCluster(BrokerProgram program, BrokerSetup setup, string data)
+    /// <summary>Configures the nodes of one cluster, whose files start with the path <paramref name="data"/>.</summary>
+    public static BenchBroker[] CreateCluster(BrokerProgram program, BrokerSetup setup, string data, NodePlace[]? places = null)
     {
         var nodes = Enumerable
             .Range(1, setup.Nodes)
-            .Select(id => new BenchBroker(program, setup, id == 1 ? data : $"{data}-{id}", id))
+            .Select(id => new BenchBroker(program, setup, id == 1 ? data : $"{data}-{id}", id, places?[id - 1]))
             .ToArray();
         Array.ForEach(nodes, node => node.WriteProperties(nodes));
         return nodes;
@@ -98,7 +108,7 @@ internal sealed class BenchBroker : IDisposable
         // If the start fails, the field must not keep the disposed process.
         _process = null;
         LaunchedNs = Linux.NowNs;
-        _process = new ChildProcess([.. _program.Server, Properties], Folder);
+        _process = new ChildProcess([.. _place?.Launcher ?? [], .. _program.Server, Properties], Folder, mayExit: _place is not null);
     }
 
     /// <exception cref="InvalidOperationException">The broker did not start.</exception>
@@ -133,7 +143,7 @@ internal sealed class BenchBroker : IDisposable
     private void WriteProperties(BenchBroker[] nodes)
     {
         var minIsr = (nodes.Length / 2) + 1;
-        var voters = string.Join(',', nodes.Select(node => $"{node.Id}@127.0.0.1:{node.GetPort("CONTROLLER")}"));
+        var voters = string.Join(',', nodes.Select(node => $"{node.Id}@{node.Host}:{node.GetPort("CONTROLLER")}"));
         File.WriteAllLines(
             Properties,
             [
@@ -142,7 +152,7 @@ internal sealed class BenchBroker : IDisposable
                 "controller.listener.names=CONTROLLER",
                 $"inter.broker.listener.name={(_setup.UsesTls ? "SSL" : "PLAINTEXT")}",
                 $"listener.security.protocol.map={string.Join(',', _listeners.Select(each => $"{each.Name}:{each.Protocol}"))}",
-                $"listeners={string.Join(',', _listeners.Select(each => $"{each.Name}://127.0.0.1:{each.Port}"))}",
+                $"listeners={string.Join(',', _listeners.Select(each => $"{each.Name}://{Host}:{each.Port}"))}",
                 nodes.Length == 1
                     ? $"controller.quorum.bootstrap.servers=127.0.0.1:{GetPort("CONTROLLER")}"
                     : $"controller.quorum.voters={voters}",
@@ -174,7 +184,7 @@ internal sealed class BenchBroker : IDisposable
     {
         try
         {
-            using var client = new LoadClient(Port);
+            using var client = new LoadClient(Port, Host);
             client.ApiVersions();
             return true;
         }

@@ -30,6 +30,12 @@ internal sealed class Contender(string name, BenchBroker[] nodes) : IDisposable
     /// <summary>The Barnabas executable.</summary>
     public required string Program { get; init; }
 
+    /// <summary>The commands of the brokers.</summary>
+    public required BrokerProgram Commands { get; init; }
+
+    /// <summary>The space-separated settings that the command line adds to all brokers.</summary>
+    public required string Settings { get; init; }
+
     /// <summary>The build of this program that runs the .NET client.</summary>
     public required string ClientDriver { get; init; }
 

@@ -21,6 +21,20 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
     /// <summary>The running JVM.</summary>
     public ChildProcess Process => _process?.Process ?? throw new InvalidOperationException("the Java clients have not been started");
 
+    /// <summary>Compiles the Java sources into a folder once, and returns the command of a JVM that runs there.</summary>
+    public static string[] Compile(string folder)
+    {
+        var java = BrokerProgram.GetJava();
+        if (!File.Exists(Path.Combine(folder, "Driver.class")))
+        {
+            var sources = Directory.GetFiles(Path.Combine(BrokerProgram.RepositoryRoot, "bench/Barnabas.Compare/Java"), "*.java");
+            string[] checks = ["-Xlint:all,-path,-classfile", "-Werror", "-proc:none"];
+            ChildProcess.Run([$"{java[0]}c", "-J-XX:TieredStopAtLevel=1", .. checks, "-cp", java[^1], "-d", ".", .. sources], folder);
+        }
+
+        return java;
+    }
+
     /// <summary>Connects the clients. It returns when groups are stable, and each producer has written to each partition.</summary>
     public void Open(Contender contender, BrokerSetup setup, TopicSet topics, ClientShape shape)
     {
@@ -97,16 +111,8 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
 
     private CommandProcess Launch()
     {
-        var java = BrokerProgram.GetJava();
-        if (!File.Exists(Path.Combine(folder, "Driver.class")))
-        {
-            var sources = Directory.GetFiles(Path.Combine(BrokerProgram.RepositoryRoot, "bench/Barnabas.Compare/Java"), "*.java");
-            string[] checks = ["-Xlint:all,-path,-classfile", "-Werror", "-proc:none"];
-            ChildProcess.Run([$"{java[0]}c", "-J-XX:TieredStopAtLevel=1", .. checks, "-cp", java[^1], "-d", ".", .. sources], folder);
-        }
-
         // The warm-up reads the CPU time of the compiler threads, so they must not end.
         string[] flags = ["-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "-XX:-UseDynamicNumberOfCompilerThreads"];
-        return new CommandProcess([.. launcher, .. java, .. flags, "Driver"], folder);
+        return new CommandProcess([.. launcher, .. Compile(folder), .. flags, "Driver"], folder);
     }
 }

@@ -35,11 +35,11 @@ internal sealed class LoadClient : IDisposable
         _inEnd,
         _sent;
 
-    public LoadClient(int port)
+    public LoadClient(int port, string host = "127.0.0.1")
     {
         try
         {
-            _socket.Connect(IPAddress.Loopback, port);
+            _socket.Connect(IPAddress.Parse(host), port);
         }
         catch (SocketException)
         {

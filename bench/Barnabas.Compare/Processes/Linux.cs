@@ -106,11 +106,24 @@ internal static unsafe partial class Linux
             : throw new InvalidOperationException($"the process has no thread with '{name}' in its name");
     }
 
+    /// <summary>Makes a request to the file system of a folder. Returns false if it fails.</summary>
+    public static bool TryControl(string folder, uint request, uint argument = 0)
+    {
+        using var handle = new SafeFileHandle(OpenPath(folder, flags: 0), ownsHandle: true);
+        return Control(handle, request, &argument) == 0;
+    }
+
     /// <summary>Sends a signal to a process.</summary>
     [LibraryImport("libc", EntryPoint = "kill")]
     public static partial int Signal(int process, int signal);
 
     private static SafeFileHandle Open(string path) => File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
+
+    [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int OpenPath(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "ioctl")]
+    private static partial int Control(SafeFileHandle file, nuint request, uint* argument);
 
     [LibraryImport("libc", EntryPoint = "clock_nanosleep")]
     private static partial int Sleep(int clock, int flags, TimeSpec* time, TimeSpec* remaining);

@@ -77,6 +77,20 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric PrivateMemory = new("private_mib", "Private memory", " MiB");
     public static readonly Metric Stop = new("stop_s", "Clean shutdown", " s");
     public static readonly Metric Restart = new("restart_s", "Restart until all are served", " s");
+    public static readonly Metric LibrdkafkaWrites = new("librdkafka_write_s", "No writes, librdkafka", " s");
+    public static readonly Metric LibrdkafkaReads = new("librdkafka_read_s", "No reads, librdkafka", " s");
+    public static readonly Metric JavaWrites = new("java_write_s", "No writes, Java client", " s");
+    public static readonly Metric JavaReads = new("java_read_s", "No reads, Java client", " s");
+    public static readonly Metric DotNetWrites = new("dotnet_write_s", "No writes, Barnabas's client", " s");
+    public static readonly Metric DotNetReads = new("dotnet_read_s", "No reads, Barnabas's client", " s");
+    public static readonly Metric LateP90 = new("late_p90_ms", "Produce p90 after the first 30 s", " ms");
+    public static readonly Metric Unreadable = new("unreadable_s", "No complete replay", " s");
+    public static readonly Metric Observed = new("observed_s", "Observed for", " s", IsHigherBetter: null);
+    public static readonly Metric FailedSends = new("failed_sends", "Failed sends", "");
+    public static readonly Metric Lost = new("lost_records", "Lost, unreadable or altered records", "");
+    public static readonly Metric Duplicates = new("duplicates", "Records stored twice", "");
+    public static readonly Metric DamagedReplicas = new("damaged_replicas", "Replicas that stay damaged", "");
+    public static readonly Metric Exits = new("exits", "Exits of nodes", "");
 
     /// <summary>All metrics, in the order of their declarations, in which tables list them.</summary>
     public static Metric[] All { get; } =

@@ -1,5 +1,6 @@
 using Barnabas.Compare.Workloads.Encoded;
 using Barnabas.Compare.Workloads.Ordinary;
+using Barnabas.Compare.Workloads.Outages;
 
 namespace Barnabas.Compare.Workloads;
 
@@ -12,6 +13,7 @@ internal static class Catalog
         new(Section.Features, "start", [new StartWorkload("start", "Start with an empty directory")]),
         .. EncodedCatalog.Sections,
         .. FeatureCatalog.Sections,
+        .. OutageCatalog.Sections,
     ];
 
     public static IReadOnlyList<Workload> All { get; } = [.. Sections.SelectMany(section => section.Workloads)];

@@ -10,8 +10,9 @@ internal sealed record Section(string Suite, string Name, Workload[] Workloads)
     public const string Cluster = "cluster",
         Node = "node",
         Encoded = "encoded",
-        Features = "features";
+        Features = "features",
+        Outages = "outages";
 
     /// <summary>Whether the load comes from Kafka's Java clients.</summary>
-    public bool UsesJavaClients => Suite is Cluster or Node;
+    public bool UsesJavaClients => Suite is Cluster or Node or Outages;
 }

@@ -31,6 +31,24 @@ internal static class ProducerIdLoad
         return [(Metric.PeakMemory, contender.Broker.Process.PeakResidentMiB())];
     }
 
+    /// <summary>Returns the first batch of a producer.</summary>
+    public static byte[] CreateBatch(long producerId)
+    {
+        using var bytes = new ByteWriter();
+        using var batch = new RecordBatchBuilder(bytes);
+        batch.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            }
+        );
+        batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, "v"u8);
+        batch.End();
+        return bytes.Written.ToArray();
+    }
+
     private static void ProduceWithNewIds(LoadClient client, int partition)
     {
         for (var k = 0; k < InFlightRequests; k++)
@@ -59,22 +77,5 @@ internal static class ProducerIdLoad
         {
             LoadClient.EnsureSuccess(client.Receive<ProduceResponse>(ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);
         }
-    }
-
-    private static byte[] CreateBatch(long producerId)
-    {
-        using var bytes = new ByteWriter();
-        using var batch = new RecordBatchBuilder(bytes);
-        batch.Begin(
-            new BatchOptions
-            {
-                ProducerId = producerId,
-                ProducerEpoch = 0,
-                BaseSequence = 0,
-            }
-        );
-        batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, "v"u8);
-        batch.End();
-        return bytes.Written.ToArray();
     }
 }

@@ -1,0 +1,103 @@
+using System.ComponentModel;
+using System.Diagnostics;
+
+namespace Barnabas.Compare.Workloads.Outages.Lab;
+
+/// <summary>An ext4 file system on a loop device, whose image lies beside its mount point. Needs root. Immutable.</summary>
+/// <param name="Folder">The mount point.</param>
+internal sealed record LoopDisk(string Folder)
+{
+    /// <summary>The size of the sparse image.</summary>
+    public const long SizeBytes = 2L << 30;
+
+    private const uint FreezeRequest = 0xC0045877,
+        ThawRequest = 0xC0045878,
+        ShutdownRequest = 0x8004587D,
+        WithoutLogFlush = 2;
+
+    private string Image => $"{Folder}.img";
+
+    private string Ballast => Path.Combine(Folder, "ballast");
+
+    // On an ordinary folder, a request would reach the file system of the machine.
+    private bool IsMounted => DriveInfo.GetDrives().Any(drive => drive.Name == Folder);
+
+    /// <exception cref="NotSupportedException">This user or machine cannot mount it.</exception>
+    public void Create()
+    {
+        Directory.CreateDirectory(Folder);
+        using (var image = File.Create(Image))
+        {
+            image.SetLength(SizeBytes);
+        }
+
+        if (!TryRun("mkfs.ext4", "-q", "-F", "-m", "0", Image) || !TryRun("mount", "-o", "loop", Image, Folder))
+        {
+            throw new NotSupportedException("mounting a loop device needs root, mkfs.ext4 and mount.");
+        }
+    }
+
+    /// <summary>Blocks all writes.</summary>
+    public void Freeze() => Require(TryControl(FreezeRequest), "freeze");
+
+    public void Thaw() => TryControl(ThawRequest);
+
+    /// <summary>Loses the data that is not flushed, and fails all later calls with EIO.</summary>
+    public void CutPower() => Require(TryControl(ShutdownRequest, WithoutLogFlush), "shut down");
+
+    /// <summary>Mounts the file system again, as a reboot does. No file may be open.</summary>
+    public void Remount() => Require(TryRun("umount", Folder) && TryRun("mount", "-o", "loop", Image, Folder), "remount");
+
+    /// <summary>Occupies the free space, except for some bytes.</summary>
+    public void Fill(long freeBytes)
+    {
+        Require(IsMounted, "fill");
+        Directory.CreateDirectory(Ballast);
+        for (var (bytes, number) = (SizeBytes, 0); bytes >= 4096; number++)
+        {
+            var fits = new DriveInfo(Folder).AvailableFreeSpace - bytes >= freeBytes;
+            bytes /= fits && TryRun("fallocate", "-l", $"{bytes}", Path.Combine(Ballast, $"{number}")) ? 1 : 2;
+        }
+    }
+
+    public void FreeSpace() => Directory.Delete(Ballast, recursive: true);
+
+    /// <summary>Unmounts and deletes the file system, in any state.</summary>
+    public void Delete()
+    {
+        // A killed process that waits for a frozen disk exits only now, so the first attempts can find the disk busy.
+        Thaw();
+        for (var attempt = 0; attempt < 100 && IsMounted && !TryRun("umount", Folder); attempt++)
+        {
+            Thread.Sleep(100);
+        }
+
+        Require(!IsMounted, "unmount");
+        File.Delete(Image);
+    }
+
+    // Unlike a ChildProcess, this also runs after an interruption.
+    private static bool TryRun(params string[] command)
+    {
+        try
+        {
+            using var process = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardError = true })!;
+            process.WaitForExit();
+            return process.ExitCode == 0;
+        }
+        catch (Win32Exception)
+        {
+            return false;
+        }
+    }
+
+    private bool TryControl(uint request, uint argument = 0) => IsMounted && Linux.TryControl(Folder, request, argument);
+
+    private void Require(bool hasSucceeded, string action)
+    {
+        if (!hasSucceeded)
+        {
+            throw new IOException($"cannot {action} the file system at {Folder}");
+        }
+    }
+}

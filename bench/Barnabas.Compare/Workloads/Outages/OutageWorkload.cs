@@ -1,0 +1,60 @@
+using System.Text.Json;
+using Barnabas.Compare.Workloads.Outages.Lab;
+
+namespace Barnabas.Compare.Workloads.Outages;
+
+/// <summary>What the process of a round needs to know. Immutable.</summary>
+/// <param name="Outage">The name of the outage.</param>
+/// <param name="Commands">The commands of the brokers.</param>
+/// <param name="Settings">Space-separated additional settings of the brokers.</param>
+/// <param name="Folder">The working directory.</param>
+/// <param name="Disks">The mounted disks of the nodes.</param>
+/// <param name="Java">The command of a JVM for the probe.</param>
+internal sealed record OutagePlan(string Outage, BrokerProgram Commands, string Settings, string Folder, LoopDisk[] Disks, string[] Java);
+
+/// <summary>
+/// Runs an <see cref="OutageRound"/> in a process with a new network namespace. This process owns the disks, so that it can thaw them
+/// after it has killed that one. Immutable.
+/// </summary>
+internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outage.Title, outage.Setup)
+{
+    /// <inheritdoc/>
+    public override bool NeedsWarmUp => false;
+
+    /// <inheritdoc/>
+    public override bool IsTimed => false;
+
+    /// <inheritdoc/>
+    public override int Rounds => 1;
+
+    /// <inheritdoc/>
+    public override long GetDiskBytes(double scale, long memoryLimitBytes) => LoopDisk.SizeBytes;
+
+    /// <inheritdoc/>
+    public override (Metric, double)[] Run(Contender contender)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(contender.Broker.Folder, "outage")).FullName;
+        LoopDisk[] disks = [.. contender.Nodes.Select(node => new LoopDisk(Path.Combine(folder, $"disk-{node.Id}")))];
+        var commands = contender.Commands;
+        if (outage.LimitsHeap && !contender.IsPeer)
+        {
+            commands = commands with { Server = ["env", $"DOTNET_GCHeapHardLimit={192 << 20:X}", .. commands.Server] };
+        }
+
+        try
+        {
+            Array.ForEach(disks, disk => disk.Create());
+            var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(folder));
+            string[] round = ["dotnet", typeof(OutageRound).Assembly.Location, OutageRound.Command, JsonSerializer.Serialize(plan)];
+            var lines = new List<string[]>();
+
+            ChildProcess.Run(["unshare", "--net", .. round], folder, onLine: line => lines.Add(line.Split(' ')));
+            return [.. lines.Select(words => (Metric.All.Single(each => each.Key == words[0]), double.Parse(words[1], provider: null)))];
+        }
+        finally
+        {
+            Array.ForEach(disks, disk => disk.Delete());
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+namespace Barnabas.Compare.Workloads.Outages.Probes;
+
+/// <summary>The times at which the records of one topic were sent, acknowledged and read. Thread-safe.</summary>
+internal sealed class ProbeLedger
+{
+    public const int Partitions = 3;
+
+    private const int ValueBytes = 211,
+        Digits = 10;
+
+    private readonly List<Entry> _entries = [];
+
+    /// <summary>The monotonic time in seconds.</summary>
+    public static double Now => Linux.NowNs / 1e9;
+
+    /// <summary>The number of sends that have ended with an error.</summary>
+    public int Failures => Copy().Count(entry => entry.HasFailed);
+
+    /// <summary>Whether every send has ended.</summary>
+    public bool IsSettled => Copy().All(entry => entry.HasFailed || entry.Acknowledged is not null);
+
+    /// <summary>Returns the value of a record, which repeats its number, so that any change is visible.</summary>
+    public static string CreateValue(int number) => string.Concat(Enumerable.Repeat($"{number:D10}", 22))[..ValueBytes];
+
+    /// <summary>Registers the next record.</summary>
+    public (int Partition, string Value) Add()
+    {
+        lock (_entries)
+        {
+            _entries.Add(new Entry(_entries.Count, Now));
+            return (_entries[^1].Number % Partitions, CreateValue(_entries[^1].Number));
+        }
+    }
+
+    public void OnSent(string value, bool isAcknowledged) =>
+        Update(value, entry => isAcknowledged ? entry with { Acknowledged = Now } : entry with { HasFailed = true });
+
+    public void OnRead(string value) => Update(value, entry => entry with { Read = entry.Read ?? Now });
+
+    /// <summary>Whether records were sent since a time, and all but the latest were acknowledged and read within two seconds.</summary>
+    public bool IsHealthySince(double start)
+    {
+        var end = Now - 2;
+        return Copy().Where(entry => entry.Sent >= start && entry.Sent < end).ToList() is { Count: > 0 } due
+            && due.TrueForAll(entry => entry.Acknowledged < entry.Sent + 2 && entry.Read < entry.Sent + 2);
+    }
+
+    /// <summary>Returns the longest time within a period in which some partition had no acknowledgement, and no newly read record.</summary>
+    public (double Writes, double Reads) GetPauses(double start, double end)
+    {
+        double GetLongest(Func<Entry, double?> getTime) =>
+            Copy()
+                .GroupBy(entry => entry.Number % Partitions, getTime)
+                .Select(times => times.OfType<double>().Where(time => time > start && time < end).Append(start).Append(end).Order())
+                .Max(times => times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max());
+
+        return (GetLongest(entry => entry.Acknowledged), GetLongest(entry => entry.Read));
+    }
+
+    /// <summary>Returns the p90 latency of the sends in a period, in seconds. A send without an acknowledgement lasts to its end.</summary>
+    public double GetP90(double start, double end)
+    {
+        var sent = Copy().Where(entry => entry.Sent >= start && entry.Sent < end);
+        var latencies = sent.Select(entry => Math.Min(entry.Acknowledged ?? end, end) - entry.Sent).Order().ToList();
+        return latencies[latencies.Count * 9 / 10];
+    }
+
+    /// <summary>Returns the values that the brokers have acknowledged.</summary>
+    public string[] ListAcknowledged() =>
+        [.. Copy().Where(entry => entry.Acknowledged is not null).Select(entry => CreateValue(entry.Number))];
+
+    private Entry[] Copy()
+    {
+        lock (_entries)
+        {
+            return [.. _entries];
+        }
+    }
+
+    private void Update(string value, Func<Entry, Entry> change)
+    {
+        lock (_entries)
+        {
+            if (value.Length == ValueBytes && int.TryParse(value.AsSpan(0, Digits), out var number) && value == CreateValue(number))
+            {
+                _entries[number] = change(_entries[number]);
+            }
+        }
+    }
+
+    private readonly record struct Entry(int Number, double Sent, double? Acknowledged = null, double? Read = null, bool HasFailed = false);
+}
