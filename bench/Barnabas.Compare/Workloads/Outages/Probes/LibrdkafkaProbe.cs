@@ -5,7 +5,7 @@ namespace Barnabas.Compare.Workloads.Outages.Probes;
 /// <summary>The probe of librdkafka, which by default verifies no checksum. Thread-safe.</summary>
 internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaWrites, Metric.LibrdkafkaReads)
 {
-    /// <summary>Returns the values of a topic that a new consumer receives, until all partitions end or nothing arrives for a time.</summary>
+    /// <summary>Returns the values that a new consumer receives, until all partitions end or nothing arrives for a time.</summary>
     public static List<string> Replay(string servers, string topic, int partitions, TimeSpan patience)
     {
         using var consumer = CreateConsumer(

@@ -45,7 +45,7 @@ internal sealed class ProbeLedger
             && due.TrueForAll(entry => entry.Acknowledged < entry.Sent + 2 && entry.Read < entry.Sent + 2);
     }
 
-    /// <summary>Returns the longest time within a period in which some partition had no acknowledgement, and no newly read record.</summary>
+    /// <summary>Returns the longest times within a period in which a partition had no acknowledgement, and no new record.</summary>
     public (double Writes, double Reads) GetPauses(double start, double end)
     {
         double GetLongest(Func<Entry, double?> getTime) =>
