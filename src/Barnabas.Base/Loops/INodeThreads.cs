@@ -12,6 +12,9 @@ public interface INodeThreads
     /// <summary>The host for the controller and Raft, which must never wait for a produce request.</summary>
     ILoopHost Control { get; }
 
+    /// <summary>The host for a loop that keeps running, with its timers, while all other threads hang. It starts on first use.</summary>
+    ILoopHost Watchdog { get; }
+
     /// <summary>The host for loops that may block.</summary>
     ILoopHost Background { get; }
 

@@ -47,7 +47,10 @@ public interface ITransportListener
     /// <summary>Whether new connections are left in the backlog.</summary>
     bool Paused { get; set; }
 
-    /// <summary>Releases the port. Accepted connections stay open. Later calls do nothing.</summary>
+    /// <summary>
+    /// Releases the port. On Linux, peers are refused immediately, even if the loop hangs. Accepted connections stay open. Later calls do
+    /// nothing.
+    /// </summary>
     void Close();
 }
 
@@ -115,6 +118,12 @@ public interface ITransportSocket
     /// <see cref="TransportResult.FileEnded"/> if the file has no bytes at <paramref name="position"/>.
     /// </summary>
     int SendFile(IByteSource file, long position, int length, bool more);
+
+    /// <summary>
+    /// Ends the connection without the help of its loop, which later sees it break and closes it. Any thread may call it, but not
+    /// concurrently with <see cref="Close"/> or after it.
+    /// </summary>
+    void Shutdown() { }
 
     /// <summary>Closes the connection immediately in both directions. No events follow. Later calls do nothing.</summary>
     void Close();

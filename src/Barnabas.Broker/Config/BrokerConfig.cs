@@ -134,6 +134,9 @@ public sealed class BrokerConfig
     /// <summary>Whether produced batches are decompressed for validation. If false, only their headers are validated.</summary>
     public bool ValidatesRecords { get; }
 
+    /// <summary>The value of <c>barnabas.healing.enable</c>.</summary>
+    public bool IsHealingEnabled => Boolean("barnabas.healing.enable");
+
     /// <summary>The limits on connections, requests and responses.</summary>
     public NetworkConfig Network { get; }
 

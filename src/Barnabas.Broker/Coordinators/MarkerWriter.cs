@@ -97,7 +97,8 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
                 },
             ],
         };
-        brokers!.Send<WriteTxnMarkersResponse>(leader, request, TimeoutMs, response =>
+        bool IsLeader() => partitions.Exists(each => image().Topics.Find(each.Topic)?.Find(each.Partition)?.Leader == leader);
+        brokers!.SendToLeader<WriteTxnMarkersResponse>(leader, request, TimeoutMs, IsLeader, response =>
         {
             foreach (var topicPartition in partitions)
             {

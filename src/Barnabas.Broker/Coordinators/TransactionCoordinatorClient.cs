@@ -54,7 +54,10 @@ internal sealed class TransactionCoordinatorClient(TransactionCoordinators local
                 },
             ],
         };
-        brokers.Send<AddPartitionsToTxnResponse>(leader, request, TimeoutMs, response => operation.Respond(Read(response)));
+        bool IsLeader() => FindCoordinator(local.Image, transactionalId) == leader;
+        brokers.SendToLeader<AddPartitionsToTxnResponse>(leader, request, TimeoutMs, IsLeader, response =>
+            operation.Respond(Read(response))
+        );
     }
 
     private static int FindCoordinator(MetadataImage image, string transactionalId) =>

@@ -50,6 +50,8 @@ internal sealed class KillableTransport(ITransport transport, NodeLifetime lifet
         public int SendFile(IByteSource file, long position, int length, bool more) =>
             isAlive() ? socket.SendFile(file, position, length, more) : TransportResult.Broken;
 
+        public void Shutdown() => socket.Shutdown();
+
         public void Close() => socket.Close();
     }
 }

@@ -84,6 +84,9 @@ internal sealed record BrokerHandlerDependencies
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required UnreachableLeaders LostLeaders { get; init; }
 
+    /// <summary>Notes the fetches of followers, or null.</summary>
+    public FollowerContacts? Followers { get; init; }
+
     /// <summary>The connections to other brokers, or null if there are none.</summary>
     public BrokerConnections? Brokers { get; init; }
 
@@ -124,7 +127,8 @@ internal static class ApiHandlers
             node.IsrProposals.RequestCheck,
             new ReplicationConfig(node.Admin.Config()).IsRackAware,
             node.LeaderThrottle,
-            node.Traffic
+            node.Traffic,
+            node.Followers
         )),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups, node.Admin.Config)),

@@ -42,15 +42,32 @@ public sealed class BrokerLifecycle(
     private long _confirmedUs;
     private ImmutableArray<Uuid> _offline = [],
         _cordoned = [];
+    private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
+    private volatile List<Uuid> _demoted = [];
+
+    // The number of resignations, how many of them the controller has responded to, and the end of its metadata at that time.
+    private long _resignations,
+        _settledResignations,
+        _resignedEndOffset;
 
     /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
     public long BrokerEpoch => Volatile.Read(ref _brokerEpoch);
+
+    /// <summary>The impaired directories that the controller has demoted, according to its last response.</summary>
+    public IReadOnlyList<Uuid> DemotedDirectories => _demoted;
 
     /// <summary>
     /// False once the session may have expired, for example after a network partition or a long pause. Other brokers may then lead this
     /// broker's partitions, and its state may be stale. Any thread may read it.
     /// </summary>
+    /// <remarks>It is also false after <see cref="Resign"/>, until the metadata shows which leaderships have moved.</remarks>
     public bool HasValidSession =>
+        IsConfirmed
+        && Volatile.Read(ref _settledResignations) == Volatile.Read(ref _resignations)
+        && quorum.Publisher.Image.EndOffset >= Volatile.Read(ref _resignedEndOffset);
+
+    /// <summary>Whether the controller has confirmed within the session timeout that the broker is not fenced. Thread-safe.</summary>
+    public bool IsConfirmed =>
         Volatile.Read(ref _isSingleNode)
         || quorum.Dependencies.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
@@ -168,6 +185,27 @@ public sealed class BrokerLifecycle(
         }
     }
 
+    /// <summary>Stops trusting the session, because leaderships are about to move although it has not expired. Thread-safe.</summary>
+    public void Resign() => Interlocked.Increment(ref _resignations);
+
+    /// <summary>Reports all impaired directories and lost followers, with this broker's default of <c>min.insync.replicas</c>.</summary>
+    public void ReportImpaired(List<BrokerHeartbeatRequest.Impaired> directories, int[] lostFollowers, int minInsyncReplicas)
+    {
+        lock (_lock)
+        {
+            var isUnchanged =
+                directories.Select(Identify).SequenceEqual(_impaired.Directories.Select(Identify))
+                && lostFollowers.SequenceEqual(_impaired.LostFollowers);
+            _impaired = (directories, lostFollowers, directories.Count == 0 ? 0 : minInsyncReplicas);
+            if (!isUnchanged && !_wantsShutDown)
+            {
+                ReportDirectories();
+            }
+        }
+
+        static (Uuid, sbyte) Identify(BrokerHeartbeatRequest.Impaired directory) => (directory.DirectoryId, directory.Cause);
+    }
+
     /// <summary>Reports the complete set of cordoned log directories, which accept no new replicas.</summary>
     public void ReportCordoned(ImmutableArray<Uuid> directories)
     {
@@ -251,6 +289,7 @@ public sealed class BrokerLifecycle(
     private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done, List<BrokerHeartbeatRequest.LogEnd>? logEnds = null)
     {
         var sentUs = quorum.Dependencies.Clock.MonotonicUs;
+        var resignations = Volatile.Read(ref _resignations);
         var request = new BrokerHeartbeatRequest
         {
             BrokerId = brokerId,
@@ -261,15 +300,35 @@ public sealed class BrokerLifecycle(
             OfflineLogDirs = [.. _offline],
             CordonedLogDirs = [.. _cordoned],
             LogEnds = logEnds ?? [],
+            ImpairedLogDirs = _impaired.Directories,
+            LostFollowers = [.. _impaired.LostFollowers],
+            MinInsyncReplicas = _impaired.MinInsyncReplicas,
+            HasResigned = resignations != Volatile.Read(ref _settledResignations),
         };
         controller.Send<BrokerHeartbeatResponse>(request, BrokerHeartbeatRequest.HighestVersion, long.MaxValue, (error, result) =>
         {
             if (result is { ErrorCode: ErrorCode.None, IsFenced: false })
             {
                 Volatile.Write(ref _confirmedUs, sentUs);
+                OnDemotion(result, resignations);
             }
 
             done(error, result);
         });
+    }
+
+    private void OnDemotion(BrokerHeartbeatResponse response, long resignations)
+    {
+        lock (_lock)
+        {
+            Volatile.Write(ref _resignedEndOffset, Math.Max(_resignedEndOffset, response.MetadataEndOffset));
+            Volatile.Write(ref _settledResignations, Math.Max(_settledResignations, resignations));
+            _demoted = response.DemotedLogDirs;
+            if (response.ShouldResign)
+            {
+                Resign();
+                ReportDirectories();
+            }
+        }
     }
 }

@@ -162,6 +162,12 @@ public sealed class NetworkServer
     public void AbortConnections()
     {
         Volatile.Write(ref _isAborted, true);
+        CloseConnections();
+    }
+
+    /// <summary>Closes all connections and cancels the parked requests. Clients can connect again. Any thread may call it.</summary>
+    internal void CloseConnections()
+    {
         foreach (var networkLoop in _networkLoops)
         {
             networkLoop.Loop.Post(new ActionTask(networkLoop.CloseAll));

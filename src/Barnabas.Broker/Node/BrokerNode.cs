@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
+using Barnabas.Broker.Healing;
 using Barnabas.Broker.Http;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement.FileCaching;
@@ -312,6 +313,11 @@ public sealed class BrokerNode : IAsyncDisposable
         if (core.Failure is not null)
         {
             return "the broker has failed and is exiting";
+        }
+
+        if (core.Broker?.Healing.Condition == NodeCondition.Stalled)
+        {
+            return "a disk operation or a thread hangs";
         }
 
         if (driver.Status.ActiveControllerId < 0)

@@ -8,6 +8,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Fetching;
+using Barnabas.Broker.Healing;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Metrics.Lag;
@@ -209,9 +210,21 @@ internal sealed class BrokerStage
         Validation = new SchemaValidation(_broker, Schemas, _failures);
         metadata.Live.ExtendPolicy = Validation.CreatePolicy;
         _fetchSessions = new FetchSessionCache(config.Network.FetchSessionSlots, clock, featureRandom.Split());
+        Healing = new BrokerHealing(
+            _broker,
+            new(
+                dependencies.Disk,
+                Logs.Directories,
+                lifecycle,
+                metadata.Driver,
+                _replication,
+                network.Listeners.Clients,
+                network.Transports
+            )
+        );
 
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
-        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas];
+        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing];
         if (TierSettings.IsEnabled(config))
         {
             var tieringPeers = CreatePeers("tiering-requests", $"broker-{config.NodeId}-tiering", featureRandom.Split());
@@ -254,6 +267,8 @@ internal sealed class BrokerStage
     public LogManager Logs { get; }
 
     public BrokerCoordinators Coordinators { get; }
+
+    public BrokerHealing Healing { get; }
 
     public BrokerShares Shares { get; }
 
@@ -339,6 +354,7 @@ internal sealed class BrokerStage
                 IsrProposals = _replication.IsrProposals,
                 LeaderThrottle = _replication.LeaderThrottle,
                 LostLeaders = _replication.LostLeaders,
+                Followers = _replication.Followers,
             }
         );
     }

@@ -2,6 +2,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Healing;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;
@@ -20,23 +21,14 @@ internal sealed class NetworkStage
         var threads = dependencies.Threads;
         var clock = dependencies.Clock;
         var log = dependencies.Log;
+        Transports = (new(dependencies.Transport), new(dependencies.Transport));
         Tls = TlsManager.Open(config, threads.Background, clock, log);
-        BrokerTransport = Tls?.ToBrokers(dependencies.Transport) ?? dependencies.Transport;
-        ControllerTransport = Tls?.ToControllers(dependencies.Transport) ?? dependencies.Transport;
+        BrokerTransport = Tls?.ToBrokers(Transports.Brokers) ?? Transports.Brokers;
+        ControllerTransport = Tls?.ToControllers(Transports.Controllers) ?? Transports.Controllers;
         Audit = new AuditLog(AuditSettings.FromConfig(config), dependencies.Disk, log, new Loop("audit", threads.Background, clock));
         Sasl = SaslManager.Open(config, threads.Background, clock, log, Audit.OnAuthenticationFailed);
         Failures = new ContainedFailures(clock, (failure, exception) => log.Error("failure", Describe(failure), exception));
-        Listeners = new NodeListeners(
-            config,
-            dependencies.Transport,
-            threads,
-            clock,
-            dependencies.OpensController,
-            log,
-            Failures,
-            Tls,
-            Sasl
-        );
+        Listeners = new NodeListeners(config, Transports, threads, clock, dependencies.OpensController, log, Failures, Tls, Sasl);
     }
 
     /// <summary>The failures that the node has confined to a request or a partition.</summary>
@@ -51,6 +43,9 @@ internal sealed class NetworkStage
 
     /// <summary>Null if the node does not use SASL.</summary>
     public SaslManager? Sasl { get; }
+
+    /// <summary>The transports of the listeners and of the connections within the cluster, by the role that listens.</summary>
+    public (DisconnectableTransport Brokers, DisconnectableTransport Controllers) Transports { get; }
 
     /// <summary>The transport for outgoing connections to brokers, with TLS if their listener requires it.</summary>
     public ITransport BrokerTransport { get; }

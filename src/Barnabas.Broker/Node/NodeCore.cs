@@ -266,8 +266,8 @@ internal sealed class NodeCore
             // leadership would only make client requests fail.
             _config.HasPeers
             || _metadata?.Driver.HasOtherVoters == true
-                ? [StopDiscovery, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
-                : [StopDiscovery, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
+                ? [StopDiscovery, Leave, StopHealing, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
+                : [StopDiscovery, StopHealing, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
             () =>
             {
                 _network.StopCredentialRefresh();
@@ -283,6 +283,7 @@ internal sealed class NodeCore
         _broker!.RegisterHandlers(Network.BrokerApis);
         _dependencies.Opening(this);
         Network.Open();
+        _broker.Healing.Open();
         if (_config.HasConsole)
         {
             _broker.Statistics.StartSampling();
@@ -301,6 +302,18 @@ internal sealed class NodeCore
         else
         {
             done();
+        }
+    }
+
+    private void StopHealing(Action done)
+    {
+        if (_broker is null)
+        {
+            done();
+        }
+        else
+        {
+            _broker.Healing.Close(done);
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class NodeListeners
     /// <summary>Creates the networks without binding a listener.</summary>
     public NodeListeners(
         BrokerConfig config,
-        ITransport transport,
+        (ITransport Brokers, ITransport Controllers) transports,
         INodeThreads threads,
         IClock clock,
         bool opensController,
@@ -56,11 +56,11 @@ internal sealed class NodeListeners
             warning => log.Warn("network", warning)
         );
         Quotas = new ClientQuotas(QuotaWindow.FromConfig(config), QuotaWindow.FromConfig(config, "controller."));
-        _clients = new NetworkServer(transport, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
+        _clients = new NetworkServer(transports.Brokers, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
         {
             var loop = new Loop("network-control", threads.Control, clock) { Failures = failures };
-            _controller = new NetworkServer(transport, [loop], config.Network.Limits, networkLog);
+            _controller = new NetworkServer(transports.Controllers, [loop], config.Network.Limits, networkLog);
         }
 
         Totals = _controller is null ? new NetworkTotals(_clients) : new NetworkTotals(_clients, _controller);

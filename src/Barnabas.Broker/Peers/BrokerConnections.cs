@@ -9,7 +9,11 @@ namespace Barnabas.Broker.Peers;
 /// <param name="getAddress">Returns a broker's inter-broker address, or null if it is unknown.</param>
 internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, HostAndPort?> getAddress)
 {
+    private const long LeaderCheckMs = 1_000;
+
     private readonly Dictionary<int, PeerConnection> _connections = [];
+    private readonly Dictionary<IMessage, LeaderCall> _leaderCalls = new(ReferenceEqualityComparer.Instance);
+    private LoopTimer? _leaderCheck;
 
     /// <summary>The loop that owns the connections.</summary>
     public Loop Loop => shared.Loop;
@@ -49,6 +53,30 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
             })
         );
 
+    /// <summary>
+    /// Like <see cref="Send"/>, for a request to a partition's leader. It also fails if the broker has been replaced and stays silent, as a
+    /// paused or unreachable one does. <paramref name="isLeader"/> runs on the connections' loop.
+    /// </summary>
+    public void SendToLeader<TResponse>(int brokerId, IMessage request, long timeoutMs, Func<bool> isLeader, Action<TResponse?> done)
+        where TResponse : class, IMessage<TResponse>
+    {
+        shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                _leaderCalls.Add(request, new LeaderCall(brokerId, isLeader));
+                if (_leaderCheck is null)
+                {
+                    (_leaderCheck = new LoopTimer(shared.Loop, CheckLeaders)).Set(LeaderCheckMs);
+                }
+            })
+        );
+        Send<TResponse>(brokerId, request, timeoutMs, response =>
+        {
+            _leaderCalls.Remove(request);
+            done(response);
+        });
+    }
+
     /// <summary>Closes all connections and fails their pending requests.</summary>
     public void Close() =>
         shared.Loop.Post(
@@ -60,4 +88,30 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
                 }
             })
         );
+
+    // A former leader that works responds within one interval, so its connection stays open.
+    private void CheckLeaders()
+    {
+        foreach (var call in _leaderCalls.Values.Where(call => !call.IsLeader()).ToList())
+        {
+            if (call.WasReplaced && _leaderCalls.ContainsValue(call) && _connections.Remove(call.BrokerId, out var connection))
+            {
+                connection.Close();
+            }
+
+            call.WasReplaced = true;
+        }
+
+        _leaderCheck = _leaderCalls.Count == 0 ? null : _leaderCheck;
+        _leaderCheck?.Set(LeaderCheckMs);
+    }
+
+    private sealed class LeaderCall(int brokerId, Func<bool> isLeader)
+    {
+        public int BrokerId => brokerId;
+
+        public Func<bool> IsLeader => isLeader;
+
+        public bool WasReplaced { get; set; }
+    }
 }

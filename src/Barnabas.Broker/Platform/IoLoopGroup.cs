@@ -29,6 +29,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     private readonly LoopHost[] _hosts;
     private readonly LoopHost _reading;
     private readonly List<DiskThread> _disks = [];
+    private readonly Lazy<LoopHost> _watchdog;
     private DetachedLoopHost? _remote;
     private bool _released;
 
@@ -40,6 +41,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         BackgroundLoops = new LoopHost(threads.Control, clock, threads.Background);
         _reading = new LoopHost(threads.Control, clock, threads.Reading);
         CleaningLoops = new LoopHost(threads.Control, clock, threads.Cleaning);
+        _watchdog = new(() => new LoopHost(threads.Watchdog.Value, clock));
     }
 
     /// <summary>The default transport on this platform.</summary>
@@ -66,6 +68,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     IReadOnlyList<ILoopHost> INodeThreads.Io => _hosts;
 
     ILoopHost INodeThreads.Control => Control;
+
+    ILoopHost INodeThreads.Watchdog => _watchdog.Value;
 
     ILoopHost INodeThreads.Background => BackgroundLoops;
 
@@ -142,6 +146,11 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             BackgroundLoops.Dispose();
             _reading.Dispose();
             CleaningLoops.Dispose();
+            if (_watchdog.IsValueCreated)
+            {
+                _watchdog.Value.Dispose();
+            }
+
             if (--_threads.Users == 0)
             {
                 Shared.Remove(_threads.Kind);
@@ -183,6 +192,14 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public IoLoop Control { get; }
 
+        public Lazy<IoLoop> Watchdog { get; } =
+            new(() =>
+            {
+                var thread = new PortableIoLoop("watchdog");
+                thread.Start();
+                return thread;
+            });
+
         public BackgroundPool Background { get; }
 
         public BackgroundPool Reading { get; }
@@ -196,6 +213,11 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public void Stop()
         {
+            if (Watchdog.IsValueCreated)
+            {
+                Watchdog.Value.Dispose();
+            }
+
             // The pools stop first, because their work may still post to the loops.
             Cleaning.Dispose();
             Reading.Dispose();

@@ -82,6 +82,9 @@ internal static unsafe partial class SystemCalls
     [LibraryImport(LibC, EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Open(string path, int flags);
 
+    [LibraryImport(LibC, EntryPoint = "shutdown", SetLastError = true)]
+    public static partial int Shutdown(int descriptor, int directions);
+
     [LibraryImport(LibC, EntryPoint = "close", SetLastError = true)]
     public static partial int Close(int descriptor);
 

@@ -231,6 +231,9 @@ public sealed class QuorumDriver
     /// <inheritdoc cref="MetadataExecutor.Post"/>
     internal void Post(Action action) => _executor.Post(action);
 
+    /// <summary>Runs an action on a background thread after the queued writes and syncs of the metadata. Any thread may call it.</summary>
+    internal void AfterQueuedJobs(Action action) => _executor.PostJob(action);
+
     /// <summary>Reports that a connection over which another node fetched the log has closed. Any thread may call it.</summary>
     internal void OnFetcherDisconnected(int nodeId) => Post(() => _deadBrokers?.CheckBroker(nodeId));
 
@@ -259,6 +262,12 @@ public sealed class QuorumDriver
             _writes.RunLater(Node.Replica.Log.Rewind, shortage);
         }
 
+        if (failure is DiskFullException && Node.Controller.StateMachine.Settings.IsHealingEnabled() && CanOthersLead())
+        {
+            _dependencies.Node.Report($"resigning as the active controller, because the metadata log cannot be written: {failure.Message}");
+            Node.Raft.StepDown(NowMs);
+        }
+
         if (_isRejecting != failure is not null)
         {
             _isRejecting = failure is not null;
@@ -270,6 +279,14 @@ public sealed class QuorumDriver
             );
         }
     }
+
+    // An election needs space on a majority of the voters. If they lack it too, a rejecting controller is better than none.
+    private bool CanOthersLead() =>
+        Node.Raft.Followers is { } followers
+        && Node.Raft.Voters.Voters.Count(voter =>
+            NowMs - followers.Find(voter.Key)?.CaughtUpMs < Node.Raft.Settings.Timeouts.CheckQuorumMs
+            && !Node.Controller.StateMachine.LacksSpace(voter.Key.Id)
+        ) >= Node.Raft.Voters.Majority;
 
     /// <summary>Delivers a Raft message from another node. Any thread may call it; the reply callback runs on the metadata loop.</summary>
     internal void Receive(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) =>

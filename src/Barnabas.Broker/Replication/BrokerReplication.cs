@@ -44,6 +44,8 @@ internal sealed class BrokerReplication : BrokerFeature
             )
             {
                 StartsAtLastTieredOffset = () => broker.Live.Broker.Boolean("follower.fetch.last.tiered.offset.enable"),
+                HasDemotedDirectory = () => HasDemotedDirectory,
+                IsActive = brokerId => broker.Metadata.Image.IsActive(brokerId),
                 Failures = dependencies.Failures,
             },
             _loop,
@@ -64,6 +66,16 @@ internal sealed class BrokerReplication : BrokerFeature
 
     /// <summary>The leaders that this broker's fetchers have lost contact with.</summary>
     public UnreachableLeaders LostLeaders { get; } = new();
+
+    /// <summary>Whether the controller has demoted a log directory. Thread-safe.</summary>
+    public bool HasDemotedDirectory
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>The followers that have fetched from this broker.</summary>
+    public FollowerContacts Followers { get; } = new();
 
     /// <summary>The leader-side replication throttle.</summary>
     public ReplicationThrottle LeaderThrottle { get; }

@@ -29,6 +29,7 @@ internal sealed class IsrProposals(
     private readonly Dictionary<Replica, int> _accepted = [];
     private HashSet<Replica> _toCheck = [];
     private LoopTimer? _check;
+    private int[] _silentFollowers = [];
     private bool _isInFlight,
         _isStopped;
 
@@ -39,6 +40,16 @@ internal sealed class IsrProposals(
             {
                 _toCheck.Add(replica);
                 SendNext();
+            })
+        );
+
+    /// <summary>Replaces the brokers that have stopped fetching, and removes them from the ISRs that can spare them. Thread-safe.</summary>
+    public void SetSilentFollowers(int[] brokerIds) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _silentFollowers = brokerIds;
+                RequestCheckOfAll();
             })
         );
 
@@ -86,7 +97,7 @@ internal sealed class IsrProposals(
             _check.Set(maxLagMs / 2);
         }
 
-        if (lacksReplicas)
+        if (lacksReplicas || (leads && _silentFollowers.Length > 0))
         {
             _toCheck.Add(replica);
             SendNext();
@@ -115,14 +126,14 @@ internal sealed class IsrProposals(
         _isInFlight = true;
         var replicas = _toCheck;
         _toCheck = [];
-        var remaining = replicas.Count;
+        var (remaining, silentFollowers) = (replicas.Count, _silentFollowers);
         var proposals = new List<(Replica Replica, IsrProposal Proposal)>();
         foreach (var replica in replicas)
         {
             replica.Shard.Loop.Post(
                 new ActionTask(() =>
                 {
-                    var proposal = replica.ProposeIsr();
+                    var proposal = replica.ProposeIsr(silentFollowers);
                     loop.Post(
                         new ActionTask(() =>
                         {

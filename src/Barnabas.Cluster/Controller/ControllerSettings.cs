@@ -57,6 +57,9 @@ public sealed record ControllerSettings
     /// <summary>min.insync.replicas of this node.</summary>
     public int DefaultMinIsr { get; init; } = 1;
 
+    /// <summary>Returns the current value of <c>barnabas.healing.enable</c>.</summary>
+    public Func<bool> IsHealingEnabled { get; init; } = static () => true;
+
     /// <summary>unclean.leader.election.enable of this node.</summary>
     public bool UncleanLeaderElectionEnabled { get; init; }
 

@@ -43,6 +43,9 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <summary>The elections that wait for the replicas' logs. Empty unless this controller is active.</summary>
     internal LogComparisons LogComparisons { get; } = new();
 
+    /// <summary>The impaired log directories. Empty unless this controller is active.</summary>
+    internal Demotions Demotions { get; } = new();
+
     /// <summary>Whether the log ends inside a metadata transaction that a previous leader did not finish.</summary>
     public bool IsInTransaction => history.IsInTransaction;
 
@@ -75,7 +78,11 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     {
         Sessions.Clear();
         LogComparisons.Clear();
+        Demotions.Clear();
     }
+
+    /// <summary>Whether a broker has reported a lack of disk space.</summary>
+    public bool LacksSpace(int brokerId) => Demotions.LacksSpace(brokerId);
 
     /// <summary>
     /// Whether the broker runs in this process. Such a broker lives as long as the controller, so it needs no session or periodic

@@ -112,6 +112,10 @@ public sealed class Replica
     /// <summary>Whether the log has a <see cref="PartitionLog.HoleOffset"/>. Thread-safe.</summary>
     public bool HasHole => _log.HoleOffset >= 0;
 
+    /// <summary>Whether this follower appends nothing, because its directory is demoted and the ISR can spare it. Thread-safe.</summary>
+    public bool IsSidelined =>
+        Shard.Health.IsDemoted && State is var state && state.Isr.Length >= state.SafeIsrSize && Array.IndexOf(state.Isr, _nodeId) < 0;
+
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
 
@@ -424,7 +428,8 @@ public sealed class Replica
     }
 
     /// <summary>Returns the ISR change to propose, or null if none is needed or this node does not lead. Call on the shard.</summary>
-    public IsrProposal? ProposeIsr()
+    /// <param name="silentFollowers">The brokers that have stopped fetching, and leave the ISR early if it can spare them.</param>
+    public IsrProposal? ProposeIsr(int[]? silentFollowers = null)
     {
         Shard.Loop.CheckOwned();
         if (IsRecovering || _failure is not null)
@@ -434,7 +439,8 @@ public sealed class Replica
 
         // Every proposal also reports the end of a recovery, which the next leader would otherwise repeat.
         var hasRecovered = _state is { IsUncleanlyElected: true, IsLeader: true, Isr: [_] } && Extensions.MustRecover(_state);
-        return Followers.Propose(_nodeId) ?? (hasRecovered ? new(_state.LeaderEpoch, _state.PartitionEpoch, [(_nodeId, -1)]) : null);
+        return Followers.Propose(_nodeId, silentFollowers)
+            ?? (hasRecovered ? new(_state.LeaderEpoch, _state.PartitionEpoch, [(_nodeId, -1)]) : null);
     }
 
     /// <summary>Called on the shard when the controller has rejected the proposed ISR. An offline leader proposes it again later.</summary>

@@ -50,6 +50,11 @@ internal sealed class ReplicaFlushes(Replica replica)
     {
         _isDue |= Config.NeedsDurableLogStart && LogStart.Advance();
         var isAwaited = UnflushedCount > Config.MaxUnflushedRecords;
+        if (isAwaited && !replica.Shard.Health.HasAwaitedFlush)
+        {
+            replica.Shard.Health.HasAwaitedFlush = true;
+        }
+
         if (isAwaited && Log.IsFlushedByJournalSync && !Log.HasStaged)
         {
             AwaitJournalSync();

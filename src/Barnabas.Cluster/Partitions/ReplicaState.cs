@@ -29,11 +29,17 @@ public sealed record ReplicaState(
     /// </summary>
     public bool HasMinIsr => Isr.Length >= Math.Min(Config.MinInsyncReplicas, ReplicaCount);
 
+    /// <inheritdoc cref="GetSafeIsrSize"/>
+    internal int SafeIsrSize => GetSafeIsrSize(Config.MinInsyncReplicas);
+
     /// <summary>Whether the last election was unclean, and the leader has not reported its recovery to the controller.</summary>
     public bool IsUncleanlyElected { get; init; }
 
     /// <inheritdoc cref="PartitionImage.IsReelected"/>
     public bool IsReelected { get; init; }
+
+    /// <summary>The size below which an ISR shrinks only for a follower that is fenced or has exceeded the maximum lag.</summary>
+    internal static int GetSafeIsrSize(int minInsyncReplicas) => Math.Max(2, minInsyncReplicas);
 
     internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) =>
         new(

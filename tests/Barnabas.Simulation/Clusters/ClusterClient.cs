@@ -23,6 +23,7 @@ internal abstract class ClusterClient
     private readonly PeerConnectionPool _shared;
     private readonly PeerConnection[] _connections;
     private readonly LoopTimer _nextRequestTimer;
+    private int _silentNode;
     private readonly Dictionary<(string Topic, int Partition), (int Node, int Epoch)> _leaders = [];
 
     protected ClusterClient(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
@@ -51,7 +52,8 @@ internal abstract class ClusterClient
     protected virtual (string Name, Uuid Id) Topic => (WholeClusterWorld.Topic, World.TopicId);
 
     /// <summary>The ID of a random broker.</summary>
-    protected int RandomNode => 1 + Random.Next(World.Size);
+    protected int RandomNode =>
+        1 + Random.Next(World.Size) is var node && node == _silentNode && World.AvoidsSilentNodes ? 1 + (node % World.Size) : node;
 
     public void Start() => _shared.Loop.Post(new ActionTask(SendNext));
 
@@ -64,7 +66,12 @@ internal abstract class ClusterClient
     /// <summary>Sends a request to a node. The callback receives null if no response arrives.</summary>
     protected void Send<TResponse>(int node, IMessage request, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse> =>
-        _connections[node - 1].Send(new PeerCall<TResponse>(request, (response, _) => done(response)), RequestTimeoutMs);
+        _connections[node - 1]
+            .Send(new PeerCall<TResponse>(request, (response, _) =>
+                {
+                    _silentNode = response is null ? node : _silentNode;
+                    done(response);
+                }), RequestTimeoutMs);
 
     /// <summary>
     /// Sends a batch to the partition's leader, and passes its base offset to the callback (-1 for a duplicate). After an error, the

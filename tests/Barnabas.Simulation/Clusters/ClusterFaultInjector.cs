@@ -63,7 +63,8 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         foreach (var host in hosts)
         {
             (host.Loops.Slowness, host.Loops.PausedUntilUs, host.Wire.MaxDelayUs) = (1, 0, SimTransport.DefaultMaxDelayUs);
-            host.Disk.Shortage = null;
+            (host.Disk.Shortage, host.Disk.FreeBytes, host.Loops.DiskDelayUs) = (null, SimDisk.AmpleBytes, 0);
+            host.Loops.Hang(ThreadKind.None);
             if (host.Node is null)
             {
                 host.Start();
@@ -359,11 +360,23 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         }
     }
 
+    // The metadata may be on another disk.
+    private void HangDisk(ClusterHost host)
+    {
+        world.Faults.Add("hung disk");
+        world.Log($"node {host.Id} has a hung disk");
+        host.Loops.Hang(Random.Chance(0.5) ? ThreadKind.Io | ThreadKind.Disk : ~ThreadKind.Watchdog);
+        world.Events.After(Random.Next(3 * ClusterHost.StallTimeoutMs * 1000), () => host.Loops.Hang(ThreadKind.None));
+    }
+
     // These faults leave the node running and connected to most of the cluster.
     private void Degrade(ClusterHost host)
     {
-        switch (Random.Next(6))
+        switch (Random.Next(7))
         {
+            case 6:
+                HangDisk(host);
+                break;
             case 0:
                 world.Faults.Add("slow disk");
                 world.Log($"node {host.Id} has a slow disk");

@@ -23,6 +23,9 @@ internal sealed class ClusterHost
     /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
 
+    /// <summary>The time after which a broker with a hung thread closes its connections.</summary>
+    public const int StallTimeoutMs = 1500;
+
     /// <summary>The default segment size of every topic.</summary>
     public const int SegmentBytes = 3_000;
 
@@ -276,7 +279,10 @@ internal sealed class ClusterHost
                     KeyValuePair.Create("broker.session.timeout.ms", SessionMs.ToString(CultureInfo.InvariantCulture)),
                     KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),
                     KeyValuePair.Create("min.insync.replicas", "2"),
-                    KeyValuePair.Create("replica.lag.time.max.ms", world.MaxLagMs.ToString(CultureInfo.InvariantCulture)),
+                    KeyValuePair.Create("barnabas.healing.stall.timeout.ms", $"{StallTimeoutMs}"),
+                    .. world.MaxLagMs is { } maxLagMs
+                        ? [KeyValuePair.Create("replica.lag.time.max.ms", $"{maxLagMs}")]
+                        : Array.Empty<KeyValuePair<string, string>>(),
                     KeyValuePair.Create("group.consumer.min.session.timeout.ms", "3000"),
                     KeyValuePair.Create("group.consumer.session.timeout.ms", "3000"),
                     KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "500"),

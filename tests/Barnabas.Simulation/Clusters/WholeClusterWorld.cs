@@ -71,7 +71,7 @@ internal sealed class WholeClusterWorld
     /// <param name="seed">Determines the run.</param>
     /// <param name="cutsPowerOfAll">Whether to inject more concurrent power losses than replication tolerates without flushes.</param>
     /// <param name="kind">The layout.</param>
-    /// <param name="maxLagMs">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
+    /// <param name="maxLagMs"><c>replica.lag.time.max.ms</c>, or null. Leaders check their followers twice in this time.</param>
     /// <param name="bug">The bug to plant.</param>
     /// <param name="settings">Additional broker settings.</param>
     /// <param name="neighbor">Another cluster, with which this one shares its time and network. A step of either runs both.</param>
@@ -80,7 +80,7 @@ internal sealed class WholeClusterWorld
         ulong seed,
         bool cutsPowerOfAll,
         ClusterKind kind = ClusterKind.Combined,
-        long maxLagMs = 2000,
+        long? maxLagMs = 2000,
         WholeClusterBug bug = WholeClusterBug.None,
         IReadOnlyDictionary<string, string>? settings = null,
         WholeClusterWorld? neighbor = null,
@@ -177,7 +177,7 @@ internal sealed class WholeClusterWorld
     /// <summary>The number of brokers, which is also the number of controllers.</summary>
     public int Size { get; }
 
-    public long MaxLagMs { get; }
+    public long? MaxLagMs { get; }
 
     public HostShape Shape { get; }
 
@@ -266,6 +266,12 @@ internal sealed class WholeClusterWorld
     /// <summary>Whether a topic validates schemas, so that a broker that cannot read them returns KAFKA_STORAGE_ERROR.</summary>
     public bool ValidatesSchemas { get; init; }
 
+    /// <summary>Whether clients avoid the broker that has last failed to respond when any broker will do, as real ones do.</summary>
+    public bool AvoidsSilentNodes { get; init; }
+
+    /// <summary>Whether an operator changes the replica sets during the rounds.</summary>
+    public bool HasReassignments { get; init; } = true;
+
     /// <summary>False when the full replica sets are being restored.</summary>
     public bool IsReassigning { get; private set; }
 
@@ -336,7 +342,7 @@ internal sealed class WholeClusterWorld
     /// <param name="awaitProgress">Runs the healed cluster until its clients have made progress.</param>
     public void RunRound(Action<ClusterFaultInjector> inject, Action awaitProgress)
     {
-        IsReassigning = true;
+        IsReassigning = HasReassignments;
         RunUnderLoad(Random.Next(600));
         inject(_faultInjector);
         _faultInjector.Heal();
@@ -374,7 +380,8 @@ internal sealed class WholeClusterWorld
         RunUntil(() => _hosts.All(host => host.Node!.IsOpen), "the new cluster starts");
     }
 
-    private void AwaitProgress()
+    /// <summary>Runs the cluster until every kind of client has made progress.</summary>
+    public void AwaitProgress()
     {
         var (batches, ended, commits) = (
             Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),

@@ -83,6 +83,8 @@ internal sealed class SimNode
     /// <summary>The epoch in which the node leads the quorum, or null.</summary>
     public int? QuorumLeaderEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
 
+    public bool HasValidSession => _core.Metadata.Lifecycle.HasValidSession;
+
     /// <summary>Describes the node's quorum state, for failure messages.</summary>
     public string Role =>
         _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft

@@ -10,10 +10,13 @@ namespace Barnabas.Simulation.Nodes;
 internal sealed class SimThreads(SimLoops loops, SimClock clock, int maxDelayUs) : INodeThreads
 {
     /// <inheritdoc/>
-    public IReadOnlyList<ILoopHost> Io { get; } = [loops.CreateHost(0), loops.CreateHost(0)];
+    public IReadOnlyList<ILoopHost> Io { get; } = [loops.CreateHost(0, ThreadKind.Io), loops.CreateHost(0, ThreadKind.Io)];
 
     /// <inheritdoc/>
-    public ILoopHost Control { get; } = loops.CreateHost(0);
+    public ILoopHost Control { get; } = loops.CreateHost(0, ThreadKind.Control);
+
+    /// <inheritdoc/>
+    public ILoopHost Watchdog { get; } = loops.CreateHost(0, ThreadKind.Watchdog);
 
     /// <inheritdoc/>
     public ILoopHost Background { get; } = loops.CreateHost(maxDelayUs);
@@ -28,7 +31,7 @@ internal sealed class SimThreads(SimLoops loops, SimClock clock, int maxDelayUs)
     public ILoopHost Remote { get; } = loops.CreateHost(10 * maxDelayUs);
 
     /// <inheritdoc/>
-    public ILoopHost NewDiskHost() => loops.CreateHost(maxDelayUs);
+    public ILoopHost NewDiskHost() => loops.CreateHost(maxDelayUs, ThreadKind.Disk);
 
     /// <inheritdoc/>
     public void RunInParallel(int count, Action<int> work, Action done) =>

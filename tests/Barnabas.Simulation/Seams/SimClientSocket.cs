@@ -89,6 +89,12 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
     public int SendFile(IByteSource file, long position, int length, bool more) =>
         throw new NotSupportedException("outbound connections never send files");
 
+    public void Shutdown()
+    {
+        EnqueueOutbound(() => _socket?.CloseByClient());
+        PostEvent(_events.OnBroken);
+    }
+
     public void Close()
     {
         if (!_closed)
@@ -162,7 +168,11 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
 
     private void Drain(Queue<Action> queue, IPAddress from, IPAddress to)
     {
-        while (!_network.IsBlocked(from, to) && queue.TryDequeue(out var action))
+        while (
+            !_network.IsBlocked(from, to)
+            && !_network.AreCallsBlocked(From.Address, RemoteEndPoint.Address)
+            && queue.TryDequeue(out var action)
+        )
         {
             action();
         }

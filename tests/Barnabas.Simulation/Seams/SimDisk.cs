@@ -10,6 +10,8 @@ namespace Barnabas.Simulation.Seams;
 /// </summary>
 internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows = false) : IDisk
 {
+    public const long AmpleBytes = 1L << 40;
+
     private readonly HashSet<string> _locks = new(StringComparer.Ordinal);
     private readonly SimFolder _root = new();
     private long _epoch;
@@ -70,6 +72,9 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         Shortage = shortage;
         events.After(random.Next(maxMs * 1000), () => Shortage = Shortage == shortage ? null : Shortage);
     }
+
+    /// <summary>The free space that the disk reports outside a shortage. No write fails because of it.</summary>
+    public long FreeBytes { get; set; } = AmpleBytes;
 
     /// <summary>Makes everything durable.</summary>
     public void SyncAll() => _root.SyncAll();
@@ -263,7 +268,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     public IFileSystem? OpenFileSystem(string directory) => CanSyncFileSystem ? new FileSystem(this, directory, _epoch) : null;
 
     /// <inheritdoc/>
-    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (Shortage?.ReportedFreeBytes ?? 1L << 40, 1L << 41);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (Shortage?.ReportedFreeBytes ?? FreeBytes, 2 * AmpleBytes);
 
     /// <inheritdoc/>
     public IDisposable? TryLock(string path)

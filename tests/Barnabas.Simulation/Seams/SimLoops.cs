@@ -3,6 +3,18 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Simulation.Seams;
 
+/// <summary>The threads of a process that a fault can affect separately.</summary>
+[Flags]
+internal enum ThreadKind
+{
+    None = 0,
+    Io = 1,
+    Control = 2,
+    Disk = 4,
+    Other = 8,
+    Watchdog = 16,
+}
+
 /// <summary>
 /// Runs all loops of one simulated process in one thread. The seed picks which ready loop runs the next turn. Owned by the simulator's
 /// thread.
@@ -11,6 +23,8 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
 {
     private readonly List<(Loop Loop, long ReadyUs)> _scheduled = [];
     private readonly List<Loop> _timed = [];
+    private readonly List<Loop> _hung = [];
+    private ThreadKind _hungThreads;
 
     // No timer is due before this time.
     private long _dueUs = long.MaxValue;
@@ -42,7 +56,18 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     }
 
     /// <summary>Creates a loop host that delays some turns by up to the given time.</summary>
-    public ILoopHost CreateHost(long maxDelayUs) => new SimLoopHost(this, maxDelayUs);
+    public ILoopHost CreateHost(long maxDelayUs, ThreadKind kind = ThreadKind.Other) => new SimLoopHost(this, maxDelayUs, kind);
+
+    /// <summary>The time that each turn of a disk's thread waits in addition.</summary>
+    public long DiskDelayUs { get; set; }
+
+    /// <summary>Makes some threads hang before their next turns, and lets all others continue.</summary>
+    public void Hang(ThreadKind threads)
+    {
+        _hungThreads = threads;
+        _scheduled.AddRange(_hung.Select(loop => (loop, clock.MonotonicUs)));
+        _hung.Clear();
+    }
 
     /// <summary>Multiplies the delay of turns that may block, to simulate a slow disk.</summary>
     public int Slowness { get; set; } = 1;
@@ -115,13 +140,15 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     {
         _scheduled.Clear();
         _timed.Clear();
+        _hung.Clear();
+        _hungThreads = ThreadKind.None;
         (_dueUs, PausedUntilUs) = (long.MaxValue, 0);
     }
 
     /// <summary>A thread or thread pool of the process.</summary>
-    private sealed class SimLoopHost(SimLoops owner, long maxDelayUs) : ILoopHost
+    private sealed class SimLoopHost(SimLoops owner, long maxDelayUs, ThreadKind kind) : ILoopHost
     {
-        public void Schedule(Loop loop) => owner.Add(loop, maxDelayUs);
+        public void Schedule(Loop loop) => owner.Add(loop, maxDelayUs, kind);
 
         public void DueChanged(Loop loop)
         {
@@ -135,9 +162,16 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         }
     }
 
-    private void Add(Loop loop, long maxDelayUs)
+    private void Add(Loop loop, long maxDelayUs, ThreadKind kind)
     {
+        if (_hungThreads.HasFlag(kind))
+        {
+            _hung.Add(loop);
+            return;
+        }
+
+        var startUs = clock.MonotonicUs + (kind == ThreadKind.Disk ? DiskDelayUs : 0);
         var isLate = maxDelayUs > 0 && schedule.Chance(0.3);
-        _scheduled.Add((loop, clock.MonotonicUs + (isLate ? schedule.Next((int)maxDelayUs * Slowness) : 0)));
+        _scheduled.Add((loop, startUs + (isLate ? schedule.Next((int)maxDelayUs * Slowness) : 0)));
     }
 }

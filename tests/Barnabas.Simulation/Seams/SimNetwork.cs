@@ -9,7 +9,8 @@ namespace Barnabas.Simulation.Seams;
 internal sealed class SimNetwork
 {
     private readonly Dictionary<string, SimTransport> _hosts = [];
-    private readonly HashSet<(IPAddress From, IPAddress To)> _blocked = [];
+    private readonly HashSet<(IPAddress From, IPAddress To)> _blocked = [],
+        _blockedCalls = [];
     private readonly HashSet<(IPAddress From, IPEndPoint To)> _rejects = [];
     private readonly List<SimClientSocket> _callers = [];
 
@@ -37,10 +38,16 @@ internal sealed class SimNetwork
     /// <summary>Blocks traffic in one direction.</summary>
     public void Block(IPAddress from, IPAddress to) => _blocked.Add((from, to));
 
+    /// <summary>Blocks the connections that one host opens to another, as a firewall in front of its listeners does.</summary>
+    public void BlockCalls(IPAddress from, IPAddress to) => _blockedCalls.Add((from, to));
+
+    public bool AreCallsBlocked(IPAddress from, IPAddress to) => _blockedCalls.Contains((from, to));
+
     /// <summary>Unblocks all directions and delivers the delayed data.</summary>
     public void Heal()
     {
         _blocked.Clear();
+        _blockedCalls.Clear();
         Resume();
     }
 

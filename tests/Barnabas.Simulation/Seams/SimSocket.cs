@@ -174,6 +174,9 @@ internal sealed class SimSocket : ITransportSocket
     }
 
     /// <inheritdoc/>
+    public void Shutdown() => Break();
+
+    /// <inheritdoc/>
     public void Close()
     {
         if (_closed)

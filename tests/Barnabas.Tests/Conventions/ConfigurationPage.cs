@@ -146,7 +146,7 @@ internal static class ConfigurationPage
         ("Topic creation", @"^(auto\.create|num\.partitions|default\.replication|delete\.topic)"),
         (
             "Replication and leader election",
-            @"^(barnabas\.)?(replica|election)\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."
+            @"^(barnabas\.)?(replica|election|healing)\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."
         ),
         ("Record validation and compression", @"message\.(max|bytes|timestamp)|^compression\.|^barnabas\.produce\."),
         ("Retention and compaction", @"^log\.(retention|clean)"),

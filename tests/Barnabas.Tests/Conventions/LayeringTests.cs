@@ -102,6 +102,7 @@ public sealed class LayeringTests
             "Metrics Schedules",
             "Handlers Http",
             "Membership",
+            "Healing",
             "Node",
             "Embedding",
         ],

@@ -27,6 +27,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <param name="selectsPreferredReplica">Whether consumers are redirected to a replica in their rack.</param>
 /// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
 /// <param name="traffic">The per-topic traffic counters, or null to count nothing.</param>
+/// <param name="followers">Notes each fetch of a follower, or null.</param>
 internal sealed class FetchHandler(
     PartitionFinder partitions,
     FetchSessionCache sessions,
@@ -35,7 +36,8 @@ internal sealed class FetchHandler(
     Action<Replica> onFollowerCaughtUp,
     bool selectsPreferredReplica = false,
     ReplicationThrottle? leaderThrottle = null,
-    BrokerTraffic? traffic = null
+    BrokerTraffic? traffic = null,
+    FollowerContacts? followers = null
 ) : IRequestHandler
 {
     private const int FinalEpoch = -1;
@@ -64,6 +66,7 @@ internal sealed class FetchHandler(
         {
             request.IsFollowerFetch = true;
             request.ExemptIfBroker();
+            followers?.OnFetch(view.ReplicaId);
         }
 
         var work = _pool.Rent();

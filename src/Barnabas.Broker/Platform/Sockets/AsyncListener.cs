@@ -65,6 +65,7 @@ internal sealed class AsyncListener : ITransportListener
         }
         else
         {
+            ListenSocket.TryShutDown(_socket);
             _loops[0].Post(new ActionTask(CloseOnLoop));
         }
     }

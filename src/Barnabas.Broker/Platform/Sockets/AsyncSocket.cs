@@ -122,6 +122,8 @@ internal sealed class AsyncSocket : ITransportSocket
     public int SendFile(IByteSource file, long position, int length, bool more) =>
         FileSender.ReadAndSend(this, file, position, length, more);
 
+    public void Shutdown() => ListenSocket.TryShutDown(_socket);
+
     public void Close()
     {
         if (_closed)

@@ -68,6 +68,7 @@ internal sealed unsafe class EpollListener : EpollItem, ITransportListener
         }
         else
         {
+            ListenSocket.TryShutDown(_socket);
             _loops[0].Post(new ActionTask(CloseOnLoop));
         }
     }

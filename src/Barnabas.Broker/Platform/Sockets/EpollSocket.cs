@@ -19,6 +19,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     private const int LevelTcp = 6;
     private const int OptionNoDelay = 1;
     private const int OptionCork = 3;
+    private const int BothDirections = 2;
     private const int MaxCorkedBytes = 64 * 1024;
 
     private ITransportEvents? _events;
@@ -134,6 +135,15 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         }
 
         return count == 0 ? TransportResult.FileEnded : CompleteSend(count, length, more);
+    }
+
+    public void Shutdown()
+    {
+        // The descriptor of a connection that has failed immediately is already closed.
+        if (Handle != 0)
+        {
+            SystemCalls.Shutdown(descriptor, BothDirections);
+        }
     }
 
     public void Close()

@@ -43,16 +43,21 @@ internal static class ListenSocket
     /// </summary>
     public static void Close(Socket socket)
     {
+        TryShutDown(socket);
+        socket.Dispose();
+    }
+
+    /// <summary>Ends a socket's traffic without closing its descriptor. Only Linux can do that for a listening socket.</summary>
+    public static void TryShutDown(Socket socket)
+    {
         try
         {
             socket.Shutdown(SocketShutdown.Both);
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // Only Linux can shut down a listening socket.
+            // The socket is not connected, or its loop has closed it.
         }
-
-        socket.Dispose();
     }
 
     /// <summary>

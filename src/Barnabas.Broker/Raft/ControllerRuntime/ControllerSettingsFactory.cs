@@ -35,6 +35,7 @@ internal static class ControllerSettingsFactory
             DefaultReplicationFactor = config.Logs.ReplicationFactor,
             InternalTopics = InternalTopicSettings.GetReplication(config),
             DefaultMinIsr = (int)config.Long("min.insync.replicas"),
+            IsHealingEnabled = () => live.Broker.IsHealingEnabled,
             UncleanLeaderElectionEnabled = config.Boolean("unclean.leader.election.enable"),
             AutoLeaderRebalanceEnabled = config.Boolean("auto.leader.rebalance.enable"),
             LeaderImbalanceCheckIntervalMs = config.Long("leader.imbalance.check.interval.seconds") * 1000,

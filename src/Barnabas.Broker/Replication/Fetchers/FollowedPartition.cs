@@ -69,4 +69,7 @@ internal sealed class FollowedPartition
 
     /// <summary>The loop's time at which the latest backoff ends.</summary>
     public long BackoffEndUs { get; set; }
+
+    /// <summary>The time at which the partition is fetched once for its log start offset, if it is still sidelined.</summary>
+    public long SidelinedUntilUs { get; set; }
 }

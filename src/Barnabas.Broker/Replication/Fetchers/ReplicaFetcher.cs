@@ -35,6 +35,12 @@ internal sealed record ReplicaFetcherDependencies(
     /// <summary>Returns <c>follower.fetch.last.tiered.offset.enable</c>.</summary>
     public required Func<bool> StartsAtLastTieredOffset { get; init; }
 
+    /// <summary>Returns whether a log directory is demoted, so that replicas may be sidelined.</summary>
+    public required Func<bool> HasDemotedDirectory { get; init; }
+
+    /// <summary>Returns whether a broker is registered, unfenced and not shutting down.</summary>
+    public required Func<int, bool> IsActive { get; init; }
+
     /// <summary>Receives the reasons why a follower cannot start from tiered storage.</summary>
     public required ContainedFailures Failures { get; init; }
 }
@@ -48,6 +54,7 @@ internal sealed class ReplicaFetcher
 {
     private const long ShortRetryMs = 2,
         InitialBackoffMs = 20,
+        SidelinedCheckMs = 2_000,
         WarningIntervalMs = 600_000;
 
     // A larger response is worth waking the shards' threads, which then write its partitions in parallel.
@@ -76,8 +83,10 @@ internal sealed class ReplicaFetcher
 
     // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _nextWarningUs;
+    private long _nextSidelinedCheckUs;
     private bool _isInFlight,
         _mayInterrupt,
+        _owesFetch,
         _isLost;
 
     public ReplicaFetcher(int leaderId, ReplicaFetcherDependencies dependencies, PeerConnectionPool shared)
@@ -114,6 +123,7 @@ internal sealed class ReplicaFetcher
                 }
 
                 _partitions.Clear();
+                _owesFetch = false;
                 _retryTimer.Cancel();
                 _connection?.Close();
                 SetLost(isLost: false);
@@ -165,6 +175,7 @@ internal sealed class ReplicaFetcher
             {
                 _updated.Clear();
                 _backoffs.Clear();
+                _owesFetch = true;
                 _nextWarningUs = null;
                 SetLost(isLost: false);
             }
@@ -173,12 +184,13 @@ internal sealed class ReplicaFetcher
 
     private void FetchNext()
     {
-        if (_isInFlight || _partitions.Count == 0)
+        // A leader that has resigned because nobody could reach it learns from an empty fetch that it can lead again.
+        if (_isInFlight || (_partitions.Count == 0 && !(_owesFetch && _dependencies.IsActive(_leaderId))))
         {
             return;
         }
 
-        _isInFlight = true;
+        (_isInFlight, _owesFetch) = (true, false);
         if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
             WarnIfPersistent(
@@ -342,8 +354,24 @@ internal sealed class ReplicaFetcher
             }
         }
 
+        PauseSidelined();
         _appends.Run();
         OnAppendDone();
+    }
+
+    // An idle partition appears in no response. Its leader would keep proposing it for the ISR while it stays in the session.
+    private void PauseSidelined()
+    {
+        if (_shared.Loop.NowUs >= _nextSidelinedCheckUs && _dependencies.HasDemotedDirectory())
+        {
+            _nextSidelinedCheckUs = _shared.Loop.DueIn(SidelinedCheckMs);
+            foreach (
+                var followed in _partitions.Values.Where(each => each is { IsInSession: true, IsBusy: false, Replica.IsSidelined: true })
+            )
+            {
+                BackOff(followed);
+            }
+        }
     }
 
     private void OnResponse(FollowedPartition followed, in FetchResponseCursor response, in Frame frame)
@@ -531,7 +559,10 @@ internal sealed class ReplicaFetcher
         {
             _catchUp.Release(followed);
             var backoff = new RetryBackoff(InitialBackoffMs, _dependencies.Config.BackoffMs, MaxExponent: 16);
-            BackOff(followed, backoff.GetDelayMs(followed.ErrorCount++));
+
+            // A sidelined replica discards the records of each response, so the number of partitions must not multiply that traffic.
+            followed.SidelinedUntilUs = _shared.Loop.DueIn((2 * SidelinedCheckMs) + (_partitions.Count * InitialBackoffMs));
+            BackOff(followed, followed.Replica.IsSidelined ? SidelinedCheckMs : backoff.GetDelayMs(followed.ErrorCount++));
         }
     }
 
@@ -541,6 +572,12 @@ internal sealed class ReplicaFetcher
         Forget(followed);
         followed.BackoffTimer ??= new LoopTimer(_shared.Loop, () =>
         {
+            if (followed.Replica.IsSidelined && _shared.Loop.NowUs < followed.SidelinedUntilUs)
+            {
+                followed.BackoffTimer!.Set(SidelinedCheckMs);
+                return;
+            }
+
             Continue(followed);
             FetchNext();
         });
@@ -572,6 +609,7 @@ internal sealed class ReplicaFetcher
         EndSession();
         if (failure != PeerFailure.Closed)
         {
+            _owesFetch = true;
             SetLost(isLost: _partitions.Count > 0 && failure is PeerFailure.Disconnected or PeerFailure.Refused);
             _retryTimer.Set(InitialBackoffMs);
         }

@@ -53,6 +53,13 @@ public static class BrokerHeartbeats
         }
 
         AddDirectories(image, broker, after.Directories, request.CordonedLogDirs, decision);
+        var demoted = stateMachine.Demotions.Add(changed, request, stateMachine.NowUs);
+
+        // The image lacks any partition changes of this decision, so the next heartbeat demotes instead.
+        var shouldResign =
+            decision.Count == 0
+            && !stateMachine.Demotions.TryApply(image, new(image, stateMachine.Settings), broker.Id, request.HasResigned, decision);
+
         var shouldShutDown = after.IsFenced && (request.WantShutDown || after.IsInControlledShutdown);
         if (shouldShutDown)
         {
@@ -65,6 +72,9 @@ public static class BrokerHeartbeats
             IsCaughtUp = isCaughtUp,
             IsFenced = after.IsFenced,
             ShouldShutDown = shouldShutDown,
+            DemotedLogDirs = demoted,
+            ShouldResign = shouldResign,
+            MetadataEndOffset = request.HasResigned ? decision.NextOffset + decision.Count : 0,
         };
     }
 

@@ -37,7 +37,7 @@ public static class IsrChanges
             {
                 TopicId = topic.TopicId,
                 Partitions = topic.Partitions.ConvertAll(proposal =>
-                    Alter(image, election, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)
+                    Alter(image, election, stateMachine.Demotions, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)
                 ),
             }),
         };
@@ -46,6 +46,7 @@ public static class IsrChanges
     private static PartitionResponse Alter(
         MetadataImage image,
         LeaderElection election,
+        Demotions demotions,
         TopicImage? topic,
         int brokerId,
         PartitionProposal proposal,
@@ -62,7 +63,15 @@ public static class IsrChanges
         }
 
         var isr = GetMembers(proposal).Select(member => member.BrokerId).ToImmutableArray();
-        var partition = election.ApplyIsr(topic!, proposal.PartitionIndex, isr, proposal.LeaderRecoveryState == Recovering, decision);
+        var before = topic!.Partitions[proposal.PartitionIndex];
+
+        // Other joining replicas do not count, because a rejection would keep them out too.
+        if (isr.Except(before.Isr).Any(id => demotions.IsSpare(image, election, topic, before, [.. isr.Intersect(before.Isr)], id)))
+        {
+            return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.IneligibleReplica };
+        }
+
+        var partition = election.ApplyIsr(topic, proposal.PartitionIndex, isr, proposal.LeaderRecoveryState == Recovering, decision);
         if (partition.Leader != brokerId)
         {
             // The ISR change completed a reassignment that removed this leader.

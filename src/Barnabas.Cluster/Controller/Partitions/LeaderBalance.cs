@@ -23,7 +23,7 @@ public static class LeaderBalance
                 }
                 else if (topic.Partitions[i].Leader != topic.Partitions[i].Replicas[0] && stateMachine.Settings.AutoLeaderRebalanceEnabled)
                 {
-                    election.ElectPreferred(topic, i, decision);
+                    election.ElectPreferred(topic, i, stateMachine.Demotions, decision);
                 }
             }
         }

@@ -49,16 +49,17 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
-    /// <summary>Elects the preferred leader. Returns false if it is unavailable or not in the ISR.</summary>
-    public bool ElectPreferred(TopicImage topic, int index, Decision<MetadataRecord> decision)
+    /// <summary>Elects the preferred leader. Returns false if it is unavailable, demoted or not in the ISR.</summary>
+    public bool ElectPreferred(TopicImage topic, int index, Demotions demotions, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
-        if (!partition.Isr.Contains(partition.Replicas[0]) || !CanLead(partition, partition.Replicas[0]))
+        var preferred = partition.Replicas[0];
+        if (!partition.Isr.Contains(preferred) || !CanLead(partition, preferred) || demotions.IsDemoted(image, topic, partition, preferred))
         {
             return false;
         }
 
-        Add(topic, index, new PartitionChangeRecord { Leader = partition.Replicas[0] }, decision);
+        Add(topic, index, new PartitionChangeRecord { Leader = preferred }, decision);
         return true;
     }
 
@@ -158,6 +159,20 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         Add(topic, index, change, decision);
         return partition.Apply(change);
     }
+
+    /// <summary>Moves the leadership within the ISR, or shrinks the ISR.</summary>
+    public void Change(TopicImage topic, int index, PartitionImage desired, Decision<MetadataRecord> decision)
+    {
+        Check.That(desired.Isr.Contains(desired.Leader) && desired.Isr.All(topic.Partitions[index].Isr.Contains));
+        if (ComputeChange(topic.Name, topic.Partitions[index], desired, NoBroker, allowUnclean: false) is { } change)
+        {
+            Add(topic, index, change, decision);
+        }
+    }
+
+    /// <summary>Returns a topic's <c>min.insync.replicas</c>. A cluster-wide value always exists while ELR is enabled.</summary>
+    public int GetMinIsr(string topic, int brokerDefault = 1) =>
+        GetConfig(topic, ClusterMinIsr.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : brokerDefault;
 
     /// <summary>Bumps the leader epoch of every partition of a topic, and keeps the leaders.</summary>
     public void BumpEpochs(TopicImage topic, Decision<MetadataRecord> decision)
@@ -335,10 +350,6 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
     private static List<int>? GetIfChanged(ImmutableArray<int> before, ImmutableArray<int> after) =>
         after.AsSpan().SequenceEqual(before.AsSpan()) ? null : [.. after];
-
-    // A cluster-wide value always exists while ELR is enabled.
-    private int GetMinIsr(string topic) =>
-        GetConfig(topic, ClusterMinIsr.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
 
     private bool AllowsUncleanElection(string topic) =>
         GetConfig(topic, UncleanKey) is { } value

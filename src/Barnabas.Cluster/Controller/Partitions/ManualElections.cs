@@ -107,7 +107,7 @@ public static class ManualElections
 
         if (type == Preferred)
         {
-            return election.ElectPreferred(topic, index, decision)
+            return election.ElectPreferred(topic, index, stateMachine.Demotions, decision)
                 ? ApiError.None
                 : new ApiError(
                     ErrorCode.PreferredLeaderNotAvailable,

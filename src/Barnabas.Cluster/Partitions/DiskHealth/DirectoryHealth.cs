@@ -43,6 +43,20 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// <summary>The space available for appends.</summary>
     public DirectoryFreeSpace FreeSpace { get; } = new();
 
+    /// <summary>Whether the controller keeps the replicas out of those ISRs that can spare them. Thread-safe.</summary>
+    public bool IsDemoted
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Whether an acknowledgement has waited for a flush since this was last cleared. Thread-safe.</summary>
+    public bool HasAwaitedFlush
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Detects slow writes.</summary>
     public SlowDiskDetector SlowDisk { get; } = new();
 

@@ -20,13 +20,16 @@ public sealed class SlowDiskDetector
     /// <summary>Whether the directory's shards must stay off the I/O threads. Thread-safe.</summary>
     public bool IsSlow => Volatile.Read(ref _isSlow) != 0;
 
+    /// <summary>The monotonic time at which the latest slow write has ended, in microseconds. Thread-safe.</summary>
+    public long LastSlowUs => Volatile.Read(ref _lastSlowUs);
+
     /// <summary>
     /// Called on any thread with the write's duration in microseconds when the disk becomes slow, and with 0 when it recovers.
     /// </summary>
     public Action<long>? Changed { get; set; }
 
     /// <summary>Records a write's duration and end time, in monotonic microseconds. Runs on the loop that wrote.</summary>
-    internal void RecordWrite(long durationUs, long nowUs, Loop loop)
+    public void RecordWrite(long durationUs, long nowUs, Loop loop)
     {
         // Time spent waiting for a CPU does not indicate a slow disk. The measured wait includes time before the write, so on a busy host
         // the first slow write may be ignored, but the next is not.

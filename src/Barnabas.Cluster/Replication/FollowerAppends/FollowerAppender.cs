@@ -46,13 +46,21 @@ internal sealed class FollowerAppender(Replica replica)
     /// <summary>
     /// Appends the leader's batches, which must stay valid until the end of the turn. If the leader's log starts inside a batch, this log
     /// restarts at that batch. Returns the errors of <see cref="Validate"/>, <see cref="PartitionLog.AppendVerbatim"/> and
-    /// <see cref="Truncate"/>. Call on the shard.
+    /// <see cref="Truncate"/>, or KAFKA_STORAGE_ERROR if the replica <see cref="Replica.IsSidelined"/>. Call on the shard.
     /// </summary>
     public ErrorCode Append(in LeaderResponse response)
     {
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
         var error = Validate(response);
+        if (error == ErrorCode.None && replica.IsSidelined)
+        {
+            // Deleting records is how an operator frees a full disk.
+            LogStartOffset = Math.Max(LogStartOffset, response.LogStartOffset);
+            replica.Touch();
+            return ErrorCode.KafkaStorageError;
+        }
+
         if (error == ErrorCode.None && FindUnverifiableOffset(response) is { } offset)
         {
             error = Truncate(response, new EpochEntry(response.LastEpoch, offset));

@@ -183,7 +183,7 @@ internal sealed class FollowerProgress(Replica replica)
     /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. From then on, the high
     /// watermark waits for the added followers, as in <see cref="TryPropose"/>. Call on the shard.
     /// </summary>
-    public IsrProposal? Propose(int leaderId)
+    public IsrProposal? Propose(int leaderId, int[]? silentFollowers = null)
     {
         var state = replica.State;
         if (!state.IsLeader)
@@ -192,6 +192,11 @@ internal sealed class FollowerProgress(Replica replica)
         }
 
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
+        if (silentFollowers is [_, ..] && state.Isr.Except(lagging).Except(silentFollowers).Count() >= state.SafeIsrSize)
+        {
+            lagging = [.. lagging.Union(state.Isr.Intersect(silentFollowers))];
+        }
+
         foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0))
         {
             if (CheckEligible(follower) && CheckFetching(follower))

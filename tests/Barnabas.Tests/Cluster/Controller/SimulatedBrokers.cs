@@ -91,7 +91,7 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
     }
 
     /// <summary>Sends AlterPartition from the partition's leader.</summary>
-    public void AlterIsr(string topic, int index, List<int> isr)
+    public void AlterIsr(string topic, int index, List<int> isr, ErrorCode expected = ErrorCode.None)
     {
         var image = fixture.Image.Topics.Find(topic)!;
         var partition = image.Partitions[index];
@@ -110,7 +110,7 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
                 Topics = [new() { TopicId = image.Id, Partitions = [proposal] }],
             }
         );
-        Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(expected, response.Topics[0].Partitions[0].ErrorCode);
     }
 
     /// <summary>Formats the partition's leader, leader epoch and ISR.</summary>
