@@ -32,10 +32,13 @@ internal sealed class ConnectionGuard(
     /// <summary>Whether clients and followers are refused.</summary>
     public bool IsDisconnected => transports.Brokers.IsDisconnected;
 
-    /// <summary>Applies the action of one tick.</summary>
-    public void Apply(ConnectionAction action, long nowMs)
+    /// <summary>Returns whether this broker may look dead. Other members of its ISRs may do the same, which must lose nothing.</summary>
+    public bool MayBeFenced() => transports.Controllers.IsDisconnected || (HasReplicatedPartition() && !RisksUncleanElection());
+
+    /// <summary>Applies the actions of one tick.</summary>
+    public void Apply(ConnectionActions actions, long nowMs)
     {
-        if (action != ConnectionAction.EvictClients)
+        if (!actions.HasFlag(ConnectionActions.EvictClients))
         {
             (_evictionDueMs, _evictions) = (0, 0);
         }
@@ -46,19 +49,19 @@ internal sealed class ConnectionGuard(
         }
 
         // The controller can fence a broker that refuses connections before its session expires.
-        if (action >= ConnectionAction.DisconnectBroker || IsDisconnected)
+        var refuses = actions.HasFlag(ConnectionActions.DisconnectBroker) && (IsDisconnected || HasReplicatedPartition());
+        if (refuses || IsDisconnected)
         {
             lifecycle.Resign();
         }
 
-        var isSafe = action != ConnectionAction.DisconnectNode || transports.Controllers.IsDisconnected || !RisksUncleanElection();
-        Update(transports.Brokers, isSafe && action >= ConnectionAction.DisconnectBroker, "clients and brokers");
-        Update(transports.Controllers, isSafe && action == ConnectionAction.DisconnectNode, "the controller quorum");
+        Update(transports.Brokers, refuses, "clients and brokers");
+        Update(transports.Controllers, actions.HasFlag(ConnectionActions.DisconnectController), "the controller quorum");
     }
 
     private void Update(DisconnectableTransport transport, bool mustDisconnect, string peers)
     {
-        if (mustDisconnect && !transport.IsDisconnected && HasReplicatedPartition())
+        if (mustDisconnect && !transport.IsDisconnected)
         {
             transport.Disconnect();
             warn($"disconnecting from {peers} until the operation returns, so that other nodes take over");
@@ -90,7 +93,6 @@ internal sealed class ConnectionGuard(
             )
         );
 
-    // The controller fences a silent broker as soon as it refuses connections, and other members of its ISRs may do the same.
     private bool RisksUncleanElection() =>
         broker.Metadata.Image is var image
         && image.Topics.All.Any(topic =>

@@ -4,7 +4,10 @@ namespace Barnabas.Broker.Healing;
 internal readonly record struct NodeFacts
 {
     /// <summary>For how long a disk operation or a thread has hung.</summary>
-    public long StalledMs { get; init; }
+    public long StalledMs => Math.Max(DirectoryStalledMs, Math.Max(IoStalledMs, ControlStalledMs));
+
+    /// <summary>For how long the thread of a log directory has hung.</summary>
+    public long DirectoryStalledMs { get; init; }
 
     /// <summary>For how long an I/O thread has hung.</summary>
     public long IoStalledMs { get; init; }
@@ -12,7 +15,7 @@ internal readonly record struct NodeFacts
     /// <summary>For how long the thread or the syncs of the metadata have hung.</summary>
     public long ControlStalledMs { get; init; }
 
-    /// <summary>Whether the controller has demoted a hung directory, because other brokers can take over.</summary>
+    /// <summary>Whether the controller has demoted a hung directory, because not all brokers hang.</summary>
     public bool IsHangConfirmed { get; init; }
 
     /// <summary>For how long no in-sync follower has fetched, or 0 if this broker has none.</summary>
@@ -34,19 +37,20 @@ internal enum NodeCondition
     Stalled,
 }
 
-/// <summary>What happens to the connections of a node, in the order of severity.</summary>
-internal enum ConnectionAction
+/// <summary>What happens to the connections of a node.</summary>
+[Flags]
+internal enum ConnectionActions
 {
-    None,
+    None = 0,
 
     /// <summary>The clients must connect again, so that they ask for the current leaders.</summary>
-    EvictClients,
+    EvictClients = 1,
 
-    /// <summary>Clients and other brokers are refused. The heartbeats and the node's vote continue.</summary>
-    DisconnectBroker,
+    /// <summary>Clients and other brokers are refused, because their requests would hang.</summary>
+    DisconnectBroker = 2,
 
-    /// <summary>The node looks dead, because it can neither send heartbeats nor resign as the active controller.</summary>
-    DisconnectNode,
+    /// <summary>The node leaves the quorum, because it can neither send heartbeats nor resign as the active controller.</summary>
+    DisconnectController = 4,
 }
 
 /// <summary>The thresholds that turn facts into a condition. Durations are in milliseconds. Immutable.</summary>
@@ -63,17 +67,22 @@ internal readonly record struct HealingPolicy(long StallTimeoutMs, long SessionM
 
     public NodeCondition Judge(NodeFacts facts) =>
         facts.StalledMs >= StallTimeoutMs ? NodeCondition.Stalled
-        : !facts.HasSession && facts.AllSilentMs > FetchWaitMs + ToleratedStallMs ? NodeCondition.Isolated
+        : IsIsolated(facts) ? NodeCondition.Isolated
         : NodeCondition.Healthy;
 
-    public ConnectionAction ChooseAction(NodeFacts facts) =>
-        Judge(facts) switch
-        {
-            NodeCondition.Stalled when facts.ControlStalledMs >= ToleratedStallMs => ConnectionAction.DisconnectNode,
-            NodeCondition.Stalled when facts.IsHangConfirmed => facts.IoStalledMs >= ToleratedStallMs
-                ? ConnectionAction.DisconnectBroker
-                : ConnectionAction.EvictClients,
-            NodeCondition.Isolated => ConnectionAction.EvictClients,
-            _ => ConnectionAction.None,
-        };
+    /// <summary>Chooses the actions. <paramref name="mayBeFenced"/> is called only during a stall.</summary>
+    public ConnectionActions ChooseActions(NodeFacts facts, Func<bool> mayBeFenced)
+    {
+        var isStalled = Judge(facts) == NodeCondition.Stalled;
+        var isReplaced = isStalled && facts.IsHangConfirmed;
+        var leavesQuorum = isStalled && facts.ControlStalledMs >= ToleratedStallMs && mayBeFenced();
+        var refuses = leavesQuorum
+            ? Math.Max(facts.IoStalledMs, facts.DirectoryStalledMs) >= ToleratedStallMs
+            : isReplaced && facts.IoStalledMs >= ToleratedStallMs;
+        return (isReplaced || IsIsolated(facts) ? ConnectionActions.EvictClients : ConnectionActions.None)
+            | (refuses ? ConnectionActions.DisconnectBroker : ConnectionActions.None)
+            | (leavesQuorum ? ConnectionActions.DisconnectController : ConnectionActions.None);
+    }
+
+    private bool IsIsolated(NodeFacts facts) => !facts.HasSession && facts.AllSilentMs > FetchWaitMs + ToleratedStallMs;
 }

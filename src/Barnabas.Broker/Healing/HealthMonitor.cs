@@ -64,7 +64,7 @@ internal sealed class HealthMonitor
         [
             .. from directory in dependencies.Directories.All
             let probeLoop = CreateLoop("disk-probe", broker.Threads.NewDiskHost())
-            select (new DirectoryWatch(directory, dependencies.Disk, probeLoop), new HeldImpairment()),
+            select (new DirectoryWatch(directory, dependencies.Disk, probeLoop), new HeldImpairment(Config.Quorum.BrokerSessionTimeoutMs)),
         ];
         _followers = new FollowerWatch(broker.Config.NodeId, dependencies.Replication.Followers, broker.Replicas.Table);
         _connections = new ConnectionGuard(broker, dependencies.Clients, dependencies.Transports, dependencies.Lifecycle, Log);
@@ -119,32 +119,26 @@ internal sealed class HealthMonitor
         {
             // It is unknown for which directory a thread waits.
             var before = held.Cause;
-            var observed = watch.Tick(isImpaired: before is Impairment.Slow or Impairment.Hung);
+            var observed = watch.Tick(isImpaired: before.IsStall());
             var isHung = Math.Max(threadTicks, watch.StalledTicks) * TickMs >= policy.StallTimeoutMs;
-            held.Update(isHung ? Impairment.Hung : observed, watch.Directory.Health.IsDemoted, _nowMs);
+            held.Update(isHung ? Impairment.Hung : observed, watch.Directory.Health.Demotion != Impairment.None, _nowMs);
             Log(held.Cause == before ? null : $"{watch.Directory.Files.Path} {Describe(held.Cause)}");
         }
 
-        var stalledTicks = _directories.Select(each => each.Watch.StalledTicks).Append(threadTicks).Max();
         var hasSession = _dependencies.Lifecycle.IsConfirmed;
-        _followers.Tick(
-            _broker.Metadata.Image,
-            threadTicks < 2 && !_connections.IsDisconnected,
-            hasSession,
-            (int)(policy.SilenceMs / TickMs)
-        );
+        _followers.Tick(_broker.Metadata.Image, ioTicks < 2 && !_connections.IsDisconnected, hasSession, (int)(policy.SilenceMs / TickMs));
         var facts = new NodeFacts
         {
-            StalledMs = (long)stalledTicks * TickMs,
+            DirectoryStalledMs = (long)_directories.Select(each => each.Watch.StalledTicks).DefaultIfEmpty().Max() * TickMs,
             IoStalledMs = (long)ioTicks * TickMs,
             ControlStalledMs = (long)controlTicks * TickMs,
-            IsHangConfirmed = _directories.Any(each => each.Held.Cause == Impairment.Hung && each.Watch.Directory.Health.IsDemoted),
+            IsHangConfirmed = _directories.Any(each => each.Watch.Directory.Health.Demotion == Impairment.Hung),
             AllSilentMs = (long)_followers.AllSilentTicks * TickMs,
             HasSession = hasSession,
         };
         var condition = policy.Judge(facts);
         Log(condition == _condition ? null : Describe(condition, facts));
-        _connections.Apply(isEnabled ? policy.ChooseAction(facts) : ConnectionAction.None, _nowMs);
+        _connections.Apply(isEnabled ? policy.ChooseActions(facts, _connections.MayBeFenced) : ConnectionActions.None, _nowMs);
         UpdateLostFollowers(mayRemove: isEnabled && Config.LongIfSet("replica.lag.time.max.ms") is null);
         Report(isEnabled);
         _condition = condition;
@@ -171,14 +165,28 @@ internal sealed class HealthMonitor
         List<BrokerHeartbeatRequest.Impaired> impaired = [];
         foreach (var (watch, held) in _directories)
         {
-            var (directory, isReported) = (watch.Directory, isEnabled && held.Cause != Impairment.None);
-            impaired.AddRange(isReported ? [new() { DirectoryId = directory.Id, Cause = (sbyte)held.Cause }] : []);
-            var isDemoted = isReported && _dependencies.Lifecycle.DemotedDirectories.Contains(directory.Id);
-            Log(isDemoted && !directory.Health.IsDemoted ? $"other brokers take over the partitions in {directory.Files.Path}" : null);
-            directory.Health.IsDemoted = isDemoted;
+            var (directory, before) = (watch.Directory, watch.Directory.Health.Demotion);
+            var cause = isEnabled && directory.IsOnline ? held.Cause : Impairment.None;
+            if (cause != Impairment.None)
+            {
+                impaired.Add(
+                    new()
+                    {
+                        DirectoryId = directory.Id,
+                        Cause = (sbyte)cause,
+                        IsStallConfirmed = before.IsStall(),
+                    }
+                );
+            }
+
+            directory.Health.Demotion = _dependencies.Lifecycle.DemotedDirectories.Contains(directory.Id) ? cause : Impairment.None;
+            if (before == Impairment.None && directory.Health.Demotion != Impairment.None)
+            {
+                Log($"other brokers take over the partitions in {directory.Files.Path} where they can");
+            }
         }
 
-        _dependencies.Replication.HasDemotedDirectory = _directories.Any(each => each.Watch.Directory.Health.IsDemoted);
+        _dependencies.Replication.HasDemotedDirectory = _directories.Any(each => each.Watch.Directory.Health.Demotion != Impairment.None);
         _dependencies.Lifecycle.ReportImpaired(impaired, isEnabled ? _lostFollowers : [], Config.Int("min.insync.replicas"));
     }
 

@@ -6,14 +6,15 @@ namespace Barnabas.Broker.Healing;
 /// Keeps an impairment for a time after it was last observed. That time doubles with each relapse, so that leadership does not oscillate.
 /// Owned by the watchdog's loop.
 /// </summary>
-internal sealed class HeldImpairment
+/// <param name="firstHoldMs">The time after a first impairment.</param>
+internal sealed class HeldImpairment(long firstHoldMs)
 {
-    private const long MinHoldMs = 10_000,
-        MaxHoldMs = 600_000,
+    private const long MaxHoldMs = 600_000,
         RelapseMs = 1_800_000;
 
     private long _holdMs,
         _observedMs;
+    private bool _wasDemoted;
 
     /// <summary>The impairment to report.</summary>
     public Impairment Cause { get; private set; }
@@ -21,6 +22,7 @@ internal sealed class HeldImpairment
     /// <summary>Applies an observation at a monotonic time. An impairment that has caused no demotion ends immediately.</summary>
     public void Update(Impairment observed, bool isDemoted, long nowMs)
     {
+        _wasDemoted |= isDemoted;
         if (observed == Impairment.None)
         {
             Cause = !isDemoted || nowMs - _observedMs >= _holdMs ? Impairment.None : Cause;
@@ -29,7 +31,8 @@ internal sealed class HeldImpairment
 
         if (Cause == Impairment.None)
         {
-            _holdMs = nowMs - _observedMs < RelapseMs ? Math.Clamp(2 * _holdMs, MinHoldMs, MaxHoldMs) : MinHoldMs;
+            _holdMs = Math.Max(firstHoldMs, _wasDemoted && nowMs - _observedMs < RelapseMs ? Math.Min(2 * _holdMs, MaxHoldMs) : 0);
+            _wasDemoted = false;
         }
 
         (Cause, _observedMs) = (observed, nowMs);

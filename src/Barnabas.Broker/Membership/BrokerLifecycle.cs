@@ -40,6 +40,7 @@ public sealed class BrokerLifecycle(
 
     // The send time of the last heartbeat whose response confirmed that the broker is unfenced.
     private long _confirmedUs;
+    private long _sentUs;
     private ImmutableArray<Uuid> _offline = [],
         _cordoned = [];
     private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
@@ -197,7 +198,10 @@ public sealed class BrokerLifecycle(
                 directories.Select(Identify).SequenceEqual(_impaired.Directories.Select(Identify))
                 && lostFollowers.SequenceEqual(_impaired.LostFollowers);
             _impaired = (directories, lostFollowers, directories.Count == 0 ? 0 : minInsyncReplicas);
-            if (!isUnchanged && !_wantsShutDown)
+
+            // The broker of the only controller needs no heartbeats for its session, but demotions need them.
+            var isDue = _isSingleNode && quorum.Dependencies.Clock.MonotonicUs - _sentUs >= intervalMs * 1000L;
+            if ((isDue || !isUnchanged) && !_wantsShutDown)
             {
                 ReportDirectories();
             }
@@ -288,7 +292,7 @@ public sealed class BrokerLifecycle(
 
     private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done, List<BrokerHeartbeatRequest.LogEnd>? logEnds = null)
     {
-        var sentUs = quorum.Dependencies.Clock.MonotonicUs;
+        var sentUs = _sentUs = quorum.Dependencies.Clock.MonotonicUs;
         var resignations = Volatile.Read(ref _resignations);
         var request = new BrokerHeartbeatRequest
         {

@@ -4,6 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Replication;
@@ -114,7 +115,10 @@ public sealed class Replica
 
     /// <summary>Whether this follower appends nothing, because its directory is demoted and the ISR can spare it. Thread-safe.</summary>
     public bool IsSidelined =>
-        Shard.Health.IsDemoted && State is var state && state.Isr.Length >= state.SafeIsrSize && Array.IndexOf(state.Isr, _nodeId) < 0;
+        Shard.Health.Demotion.Affects(Partition.Topic)
+        && State is var state
+        && state.Isr.Length >= state.SafeIsrSize
+        && Array.IndexOf(state.Isr, _nodeId) < 0;
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);

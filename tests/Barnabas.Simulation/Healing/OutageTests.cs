@@ -133,6 +133,22 @@ public sealed class OutageTests
         }
     }
 
+    [Theory, InlineData(LastingFault.LowSpace), InlineData(LastingFault.SlowDisk)]
+    public void Demoted_broker_causes_little_work(LastingFault fault) => Run(0, world =>
+        {
+            var healthy = CountSteps();
+            LastingFaults.Begin(world, FindLeader(world), fault);
+            world.RunFor(25_000);
+            Assert.InRange(CountSteps(), 0, 1.5 * healthy);
+
+            long CountSteps()
+            {
+                var before = world.Steps;
+                world.RunFor(10_000);
+                return world.Steps - before;
+            }
+        });
+
     [Fact]
     public void Unreachable_leader_is_not_elected_again_until_a_follower_reaches_it() =>
         Run(

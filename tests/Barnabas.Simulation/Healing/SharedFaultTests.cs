@@ -5,7 +5,7 @@ using static Barnabas.Simulation.Healing.HealingWorld;
 
 namespace Barnabas.Simulation.Healing;
 
-/// <summary>Tests that healing does no harm when several nodes have faults. The hosts of the brokers precede those of controllers.</summary>
+/// <summary>Tests that healing does no harm when several nodes have faults. The brokers' hosts come first.</summary>
 [Trait("Category", "Slow")]
 public sealed class SharedFaultTests
 {
@@ -23,6 +23,36 @@ public sealed class SharedFaultTests
                 world.AwaitProgress();
             },
             hasElr: hasElr
+        );
+
+    [Fact]
+    public void Sessions_are_valid_again_after_a_stall_and_an_election_that_change_no_metadata() =>
+        RunSeeds(
+            world =>
+            {
+                world.Hosts.ToList().ForEach(host => host.Loops.Hang(~ThreadKind.Watchdog));
+                world.RunFor(4_000);
+                world.Hosts.ToList().ForEach(host => host.Loops.Hang(ThreadKind.None));
+                world.RunFor(8_000);
+                Assert.All(world.Hosts, host => Assert.True(host.Node!.HasValidSession));
+            },
+            ClusterKind.Combined,
+            settings: ("broker.session.timeout.ms", "9000")
+        );
+
+    [Fact]
+    public void Hung_metadata_does_not_stop_a_cluster_that_cannot_fail_over() =>
+        RunSeeds(
+            world =>
+            {
+                world.Hosts[2].Stop(StopKind.ProcessCrash);
+                world.RunFor(6_000);
+                world.Hosts[1].Loops.Hang(ThreadKind.Control);
+                world.RunFor(5_000);
+                var before = world.GetReplicas(0).Max(replica => replica.View.HighWatermark);
+                world.RunUntil(() => world.GetReplicas(0).Any(replica => replica.View.HighWatermark > before), "records are committed");
+            },
+            ClusterKind.Combined
         );
 
     [Fact]

@@ -190,7 +190,16 @@ internal sealed class ReplicaFetcher
             return;
         }
 
-        (_isInFlight, _owesFetch) = (true, false);
+        // The leader responds immediately if all partitions are paused.
+        _isInFlight = true;
+        var idleMs = _dependencies.Config.MaxFetchWaitMs - ((_shared.Loop.NowUs - _sentUs) / 1000);
+        if (_dependencies.HasDemotedDirectory() && idleMs > 0 && _partitions.Values.All(followed => followed.IsBusy))
+        {
+            _retryTimer.Set(idleMs);
+            return;
+        }
+
+        _owesFetch = false;
         if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
             WarnIfPersistent(
@@ -574,6 +583,8 @@ internal sealed class ReplicaFetcher
         {
             if (followed.Replica.IsSidelined && _shared.Loop.NowUs < followed.SidelinedUntilUs)
             {
+                // No fetch needs to end early for this check.
+                followed.BackoffEndUs = -1;
                 followed.BackoffTimer!.Set(SidelinedCheckMs);
                 return;
             }

@@ -67,6 +67,8 @@ public static class BrokerHeartbeats
             stateMachine.Sessions.End(broker.Id);
         }
 
+        // The log can end with control records, which no image includes.
+        var endOffset = decision.Count > 0 ? decision.NextOffset + decision.Count : image.EndOffset;
         return new BrokerHeartbeatResponse
         {
             IsCaughtUp = isCaughtUp,
@@ -74,7 +76,7 @@ public static class BrokerHeartbeats
             ShouldShutDown = shouldShutDown,
             DemotedLogDirs = demoted,
             ShouldResign = shouldResign,
-            MetadataEndOffset = request.HasResigned ? decision.NextOffset + decision.Count : 0,
+            MetadataEndOffset = request.HasResigned ? endOffset : 0,
         };
     }
 

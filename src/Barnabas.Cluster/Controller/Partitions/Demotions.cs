@@ -4,7 +4,6 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.StateMachines;
-using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Partitions;
@@ -54,7 +53,10 @@ internal sealed class Demotions
                 ? (others.All(IsDiskStalling), HangConfirmationUs)
                 : (others.Any(IsDiskStalling), SlowConfirmationUs);
             report.UnsharedSinceUs = isShared ? null : earlier?.UnsharedSinceUs ?? nowUs;
-            report.IsStallConfirmed = earlier?.IsStallConfirmed == true || nowUs - report.UnsharedSinceUs >= confirmationUs;
+            report.IsStallConfirmed =
+                earlier?.IsStallConfirmed == true
+                || heartbeat.ImpairedLogDirs.Exists(impaired => impaired.IsStallConfirmed)
+                || nowUs - report.UnsharedSinceUs >= confirmationUs;
         }
 
         _reports[heartbeat.BrokerId] = report;
@@ -142,9 +144,14 @@ internal sealed class Demotions
         }
 
         // The metadata need not name the directory of a broker that has only one.
-        var directory = broker.Directories.Length <= 1 ? report.Causes.Keys.First() : partition.GetDirectory(id);
+        var directory = broker.Directories switch
+        {
+            [] => report.Causes.Keys.First(),
+            [var only] => only,
+            _ => partition.GetDirectory(id),
+        };
         var cause = needsConfirmation ? report.GetConfirmed(directory) : report.Causes.GetValueOrDefault(directory);
-        return cause == Impairment.LowSpace && TopicNames.HoldsBrokerState(topic.Name) ? Impairment.None : cause;
+        return cause.Affects(topic.Name) ? cause : Impairment.None;
     }
 
     /// <summary>The impaired directories of one registration of a broker, with its default of <c>min.insync.replicas</c>.</summary>
@@ -152,7 +159,7 @@ internal sealed class Demotions
     {
         public Dictionary<Uuid, Impairment> Causes { get; } = [];
 
-        public bool IsStalling => Has(Impairment.Slow) || Has(Impairment.Hung);
+        public bool IsStalling => Causes.Values.Any(cause => cause.IsStall());
 
         public long? UnsharedSinceUs { get; set; }
 
@@ -161,8 +168,6 @@ internal sealed class Demotions
         public bool Has(Impairment cause) => Causes.ContainsValue(cause);
 
         public Impairment GetConfirmed(Uuid directory) =>
-            Causes.GetValueOrDefault(directory) is var cause && (IsStallConfirmed || cause is not (Impairment.Slow or Impairment.Hung))
-                ? cause
-                : Impairment.None;
+            Causes.GetValueOrDefault(directory) is var cause && (IsStallConfirmed || !cause.IsStall()) ? cause : Impairment.None;
     }
 }

@@ -14,6 +14,7 @@ namespace Barnabas.Cluster.Partitions.DiskHealth;
 /// <param name="failed">Called once, on the reporting thread, when the directory goes offline.</param>
 public sealed class DirectoryHealth(string path, Action<string, IOException> failed)
 {
+    private volatile Impairment _demotion;
     private IOException? _failure;
 
     public string Path => path;
@@ -43,11 +44,11 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// <summary>The space available for appends.</summary>
     public DirectoryFreeSpace FreeSpace { get; } = new();
 
-    /// <summary>Whether the controller keeps the replicas out of those ISRs that can spare them. Thread-safe.</summary>
-    public bool IsDemoted
+    /// <summary>Why the controller keeps the replicas out of those ISRs that can spare them, if it does. Thread-safe.</summary>
+    public Impairment Demotion
     {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
+        get => _demotion;
+        set => _demotion = value;
     }
 
     /// <summary>Whether an acknowledgement has waited for a flush since this was last cleared. Thread-safe.</summary>

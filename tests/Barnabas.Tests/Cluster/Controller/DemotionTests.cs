@@ -108,6 +108,14 @@ public sealed class DemotionTests : IDisposable
     }
 
     [Fact]
+    public void Stall_that_an_earlier_controller_has_confirmed_needs_no_confirmation()
+    {
+        BrokerHeartbeatRequest.Impaired slow = new() { DirectoryId = _brokers.Find(2)!.Directories[0], Cause = (sbyte)Impairment.Slow };
+        slow.IsStallConfirmed = true;
+        Assert.Single(_brokers.SendHeartbeat(2, heartbeat => heartbeat.ImpairedLogDirs = [slow]).DemotedLogDirs);
+    }
+
+    [Fact]
     public void Unreachable_leader_hands_over_once_a_follower_proves_to_be_alive()
     {
         Lose(2, 3, 4);
