@@ -64,7 +64,7 @@ internal sealed class HealthMonitor
         [
             .. from directory in dependencies.Directories.All
             let probeLoop = CreateLoop("disk-probe", broker.Threads.NewDiskHost())
-            select (new DirectoryWatch(directory, dependencies.Disk, probeLoop), new HeldImpairment(Config.Quorum.BrokerSessionTimeoutMs)),
+            select (new DirectoryWatch(directory, dependencies.Disk, probeLoop), new HeldImpairment(() => StallTimeoutMs)),
         ];
         _followers = new FollowerWatch(broker.Config.NodeId, dependencies.Replication.Followers, broker.Replicas.Table);
         _connections = new ConnectionGuard(broker, dependencies.Clients, dependencies.Transports, dependencies.Lifecycle, Log);
@@ -76,6 +76,8 @@ internal sealed class HealthMonitor
     public NodeCondition Condition => _condition;
 
     private BrokerConfig Config => _broker.Live.Broker;
+
+    private int StallTimeoutMs => Config.Int("barnabas.healing.stall.timeout.ms");
 
     /// <summary>Stops watching. <paramref name="stopped"/> runs on the watchdog's loop. Any thread may call it.</summary>
     public void Stop(Action stopped) =>
@@ -103,7 +105,7 @@ internal sealed class HealthMonitor
         _nowMs += TickMs;
         var isEnabled = Config.IsHealingEnabled;
         var policy = new HealingPolicy(
-            Config.Int("barnabas.healing.stall.timeout.ms"),
+            StallTimeoutMs,
             (long)Config.Quorum.BrokerSessionTimeoutMs + Config.Quorum.BrokerHeartbeatIntervalMs,
             Config.Int("replica.fetch.wait.max.ms")
         );

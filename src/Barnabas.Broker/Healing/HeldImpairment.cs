@@ -6,8 +6,8 @@ namespace Barnabas.Broker.Healing;
 /// Keeps an impairment for a time after it was last observed. That time doubles with each relapse, so that leadership does not oscillate.
 /// Owned by the watchdog's loop.
 /// </summary>
-/// <param name="firstHoldMs">The time after a first impairment.</param>
-internal sealed class HeldImpairment(long firstHoldMs)
+/// <param name="getFirstHoldMs">Returns the time after a first impairment.</param>
+internal sealed class HeldImpairment(Func<long> getFirstHoldMs)
 {
     private const long MaxHoldMs = 600_000,
         RelapseMs = 1_800_000;
@@ -31,7 +31,7 @@ internal sealed class HeldImpairment(long firstHoldMs)
 
         if (Cause == Impairment.None)
         {
-            _holdMs = Math.Max(firstHoldMs, _wasDemoted && nowMs - _observedMs < RelapseMs ? Math.Min(2 * _holdMs, MaxHoldMs) : 0);
+            _holdMs = Math.Min(_wasDemoted && nowMs - _observedMs < RelapseMs ? 2 * _holdMs : getFirstHoldMs(), MaxHoldMs);
             _wasDemoted = false;
         }
 

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Broker.Healing;
 /// <summary>Tests for how long a demotion outlasts its cause.</summary>
 public sealed class HeldImpairmentTests
 {
-    private readonly HeldImpairment _held = new(firstHoldMs: 10_000);
+    private readonly HeldImpairment _held = new(() => 10_000);
     private long _nowMs;
 
     [Fact]
