@@ -52,7 +52,7 @@ internal static class ConsoleConsumerTool
 
         options.GroupId = arguments.GetValue("group") ?? options.GroupId;
 
-        // The client warns about a default that nobody has chosen, which Kafka's tool does not.
+        // The client warns if the reset policy is not set, which Kafka's tool does not.
         options.OffsetReset =
             arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest
             : arguments.Client.Find("auto.offset.reset") is null ? OffsetReset.Latest

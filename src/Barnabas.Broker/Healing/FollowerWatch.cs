@@ -44,7 +44,7 @@ internal sealed class FollowerWatch(int nodeId, FollowerContacts contacts, Repli
             follower.HasFetched |= hasFetched;
             follower.SilentTicks = hasFetched || !isListening ? 0 : follower.SilentTicks + 1;
 
-            // A new follower is also silent while it creates its logs, and then nobody waits.
+            // A new follower is also silent while it creates its logs, which matters only if a producer waits.
             var isOverdue = Math.Min(follower.SilentTicks, _sessionTicks) >= lostTicks;
             follower.IsLost = follower.IsLost ? hasSession && !hasFetched : isOverdue && (follower.HasFetched || HasUncommittedRecords());
             _followers[id] = follower;

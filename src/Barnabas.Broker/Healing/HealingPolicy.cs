@@ -65,7 +65,7 @@ internal readonly record struct HealingPolicy(long StallTimeoutMs, long SessionM
     /// <summary>The silence after which a follower must have lost its link, because a dead one would be fenced.</summary>
     public long SilenceMs => SessionMs + FetchWaitMs;
 
-    public NodeCondition Judge(NodeFacts facts) =>
+    public NodeCondition Classify(NodeFacts facts) =>
         facts.StalledMs >= StallTimeoutMs ? NodeCondition.Stalled
         : IsIsolated(facts) ? NodeCondition.Isolated
         : NodeCondition.Healthy;
@@ -73,7 +73,7 @@ internal readonly record struct HealingPolicy(long StallTimeoutMs, long SessionM
     /// <summary>Chooses the actions. <paramref name="mayBeFenced"/> is called only during a stall.</summary>
     public ConnectionActions ChooseActions(NodeFacts facts, Func<bool> mayBeFenced)
     {
-        var isStalled = Judge(facts) == NodeCondition.Stalled;
+        var isStalled = Classify(facts) == NodeCondition.Stalled;
         var isReplaced = isStalled && facts.IsHangConfirmed;
         var leavesQuorum = isStalled && facts.ControlStalledMs >= ToleratedStallMs && mayBeFenced();
         var refuses = leavesQuorum

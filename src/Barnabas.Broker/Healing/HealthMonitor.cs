@@ -25,7 +25,7 @@ internal sealed record HealthMonitorDependencies(
 
 /// <summary>
 /// Lets a broker give up its partitions while it cannot serve them. Twice a second, it collects facts, has the <see cref="HealingPolicy"/>
-/// judge them, and acts. Owned by the watchdog's loop, which never waits for a disk or for the log.
+/// classify them, and acts. Owned by the watchdog's loop, which never waits for a disk or for the log.
 /// </summary>
 internal sealed class HealthMonitor
 {
@@ -138,7 +138,7 @@ internal sealed class HealthMonitor
             AllSilentMs = (long)_followers.AllSilentTicks * TickMs,
             HasSession = hasSession,
         };
-        var condition = policy.Judge(facts);
+        var condition = policy.Classify(facts);
         Log(condition == _condition ? null : Describe(condition, facts));
         _connections.Apply(isEnabled ? policy.ChooseActions(facts, _connections.MayBeFenced) : ConnectionActions.None, _nowMs);
         UpdateLostFollowers(mayRemove: isEnabled && Config.LongIfSet("replica.lag.time.max.ms") is null);

@@ -184,7 +184,7 @@ internal sealed class ReplicaFetcher
 
     private void FetchNext()
     {
-        // A leader that has resigned because nobody could reach it learns from an empty fetch that it can lead again.
+        // A leader that has resigned because no follower could reach it learns from an empty fetch that it can lead again.
         if (_isInFlight || (_partitions.Count == 0 && !(_owesFetch && _dependencies.IsActive(_leaderId))))
         {
             return;
