@@ -12,7 +12,7 @@ public sealed class ConsoleTests(ITestOutputHelper output)
     [PeerFact(Need.Node, Need.Browser)]
     public void Main_flows_work_in_Chromium()
     {
-        var result = Command.Run("node", ["--test-reporter=spec", Path.Join(Folder, "console.test.js")], limit: TimeSpan.FromMinutes(15));
+        var result = BrowserScript.Run("console.test.js", TimeSpan.FromMinutes(15));
         output.WriteLine(Regex.Match(result.Text, "flaky: .*").Value);
         Assert.True(
             result.ExitCode == 0,

@@ -14,7 +14,7 @@ public sealed class SiteTests
     [PeerFact(Need.Linux, Need.Browser)]
     public void Navigation_search_and_diagrams_work_in_Chromium()
     {
-        var result = Command.Run("node", ["--test-reporter=spec", Checkout.At("tests/Browser/site.test.js")], limit: Limit);
+        var result = BrowserScript.Run("site.test.js", Limit);
         Assert.True(result.ExitCode == 0, result.Text + result.Errors);
     }
 
