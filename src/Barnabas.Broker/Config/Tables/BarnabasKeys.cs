@@ -13,9 +13,11 @@ internal static class BarnabasKeys
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
         barnabas.healing.enable | boolean | true | cluster-wide
-            Whether a broker gives up its partitions while its disk or its links fail. If false, it only reports those conditions.
+            Whether a broker gives up its partitions while its disk or its links fail, and repairs its logs. If false, it only reports.
         barnabas.healing.stall.timeout.ms | int | 7000 | cluster-wide | [1000,...]
             How long a disk operation or a thread may hang before a broker gives up its replicated partitions.
+        barnabas.log.scrub.bytes.per.second | long | 4194304 | cluster-wide | [0,...]
+            The rate at which each log directory verifies the checksums of its replicated partitions in the background; 0 disables that.
         barnabas.log.max.open.files | int | null | read-only | [1,...]
             The number of segment files that stay open; others are opened on demand. Defaults to half of the file descriptor limit.
         barnabas.log.recovery.background | string | auto | read-only | [auto, on, off]
