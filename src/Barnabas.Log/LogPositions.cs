@@ -11,6 +11,9 @@ internal readonly record struct LogOffsets(long LogStart, long LogEnd, long High
     /// left also puts the first segment above the log start offset.
     /// </summary>
     public bool IsTiered { get; init; }
+
+    /// <summary>Whether the log has <see cref="PartitionLog.Missing"/> records.</summary>
+    public bool IsIncomplete { get; init; }
 }
 
 /// <summary>

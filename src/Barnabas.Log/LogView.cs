@@ -17,7 +17,8 @@ public sealed class LogView
         _highWatermarkPosition,
         _lastStablePosition;
 
-    private readonly bool _isTiered;
+    private readonly bool _isTiered,
+        _isIncomplete;
 
     internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions, LogGeneration generation)
     {
@@ -30,6 +31,7 @@ public sealed class LogView
         FirstDirtyOffset = offsets.FirstDirty;
         Epochs = epochs;
         _isTiered = offsets.IsTiered;
+        _isIncomplete = offsets.IsIncomplete;
         _endPosition = positions.End;
         _highWatermarkPosition = positions.HighWatermark;
         _lastStablePosition = positions.LastStable;
@@ -42,6 +44,7 @@ public sealed class LogView
             new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset)
             {
                 IsTiered = open._isTiered,
+                IsIncomplete = open._isIncomplete,
             },
             open.Epochs,
             new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition),
@@ -326,7 +329,7 @@ public sealed class LogView
 
         for (var index = FindSegmentIndex(fetchOffset); index < Segments.Length && Segments[index].BaseOffset < upper; index++)
         {
-            if (fetchOffset < Segments[index].BaseOffset && Segments[index].MissingBefore is not null)
+            if (fetchOffset < Segments[index].BaseOffset && IsMissingBefore(Segments[index]))
             {
                 // The reader would skip records that another replica may have.
                 slice = LogSlice.Failed(ErrorCode.KafkaStorageError);
@@ -385,6 +388,8 @@ public sealed class LogView
 
         return true;
     }
+
+    private bool IsMissingBefore(Segment segment) => segment.MissingBefore is not null || (_isIncomplete && segment.FollowsRestored);
 
     // The lost segments may not have been uploaded.
     private bool IsMissingFromStart(long offset) =>

@@ -8,6 +8,7 @@ using Barnabas.Log.Flushing;
 using Barnabas.Log.Journal;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Recovery;
+using Barnabas.Log.Repair;
 using Barnabas.Log.Retention;
 using Barnabas.Log.Segments;
 using Barnabas.Log.Tiering;
@@ -49,6 +50,7 @@ public sealed class PartitionLog
     private bool _hasFailedWrite,
         _hasFailedPermanently;
     private ResumableSteps? _interrupted;
+    private LogRepair? _repair;
     private bool _isTiered;
     private JournalCoverage _journal = new();
     private ProducerReset _reset = new();
@@ -70,11 +72,11 @@ public sealed class PartitionLog
         _backlog = FlushBacklog.FromLoadedLog(loaded);
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
+        FindMissing();
         _view = CreateView();
         _holeOffset = loaded.HoleOffset ?? -1;
         HasLostEnd = loaded.LostEnd is not null;
         Origin = loaded.Origin;
-        FindMissing();
     }
 
     /// <summary>
@@ -163,6 +165,9 @@ public sealed class PartitionLog
     public LogOrigin Origin { get; internal set; }
 
     public LogCompaction Compaction { get; }
+
+    /// <summary>Replaces damaged segments. Owner only.</summary>
+    public LogRepair Repair => _repair ??= new LogRepair(this, _backlog);
 
     internal ProducerStates Producers => _producers;
 
@@ -461,6 +466,12 @@ public sealed class PartitionLog
     public void AcceptMissing()
     {
         var missing = Missing!;
+        if (missing.IsCorrupt)
+        {
+            Repair.CancelCopy();
+            return;
+        }
+
         var index = Array.FindIndex(_writer.Segments, segment => segment.MissingBefore == missing);
         SealMarker.Delete(_disk, missing.Markers);
         if (index > 0)
@@ -788,7 +799,8 @@ public sealed class PartitionLog
         }
     }
 
-    private void FindMissing() => Missing = Array.Find(_writer.Segments, segment => segment.MissingBefore is not null)?.MissingBefore;
+    internal void FindMissing() =>
+        Missing = Array.Find(_writer.Segments, segment => segment.MissingBefore is not null)?.MissingBefore ?? _repair?.CopyRequest;
 
     private void AddEpoch(int epoch, long startOffset) => SetEpochs(_epochs.With(epoch, startOffset));
 
@@ -844,7 +856,11 @@ public sealed class PartitionLog
     {
         var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
         var stable = Math.Min(_highWatermark, undecided >= _logStart ? undecided : FindStableOffsetAtLogStart());
-        var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset) { IsTiered = _isTiered };
+        var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset)
+        {
+            IsTiered = _isTiered,
+            IsIncomplete = Missing is not null,
+        };
         return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets), _generation);
     }
 

@@ -28,6 +28,9 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
     /// <summary>Whether the block contains read-ahead that no fetch has received yet.</summary>
     public bool IsUnread { get; set; }
 
+    /// <summary>Whether the bytes have failed a verification, so that no later read may use them.</summary>
+    public bool IsDiscarded { get; private set; }
+
     /// <summary>The monotonic time of the last use, in microseconds.</summary>
     public long UsedUs { get; set; }
 
@@ -67,6 +70,13 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
 
     /// <inheritdoc/>
     public void Release() => cache.AddReferences(this, -1);
+
+    /// <summary>Like <see cref="Release"/>, for a block whose bytes may have been read wrongly.</summary>
+    public void Discard()
+    {
+        IsDiscarded = true;
+        Release();
+    }
 
     /// <summary>Returns the memory. Only the cache calls it, when no reference remains.</summary>
     public void Free()

@@ -165,7 +165,7 @@ internal sealed class ColdBlockCache
     {
         foreach (var block in _blocks)
         {
-            if (block.Origin.IsSameSegment(origin) && block.Start <= position && position < block.End)
+            if (block.Origin.IsSameSegment(origin) && block.Start <= position && position < block.End && !block.IsDiscarded)
             {
                 return block;
             }

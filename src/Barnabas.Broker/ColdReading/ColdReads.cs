@@ -2,6 +2,7 @@ using System.Buffers;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Quotas;
+using Barnabas.Log.Batches;
 using Barnabas.Log.Segments;
 using Barnabas.Protocol.Records;
 
@@ -62,15 +63,15 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
     /// <summary>
     /// Reads a slice into memory, bypassing the page cache, and returns the blocks that cover it with a reference to each. Returns null if
     /// it has loaded the slice into the page cache instead, because the slice was read before or all blocks are in use. Blocks on the disk.
-    /// The caller keeps ownership of the slice.
+    /// The verifier receives the bytes. The caller keeps ownership of the slice.
     /// </summary>
     /// <exception cref="IOException">The disk failed.</exception>
-    public List<ColdBlock>? Read(FileSlice slice, in SliceOrigin origin)
+    public List<ColdBlock>? Read(FileSlice slice, in SliceOrigin origin, BatchVerifier verifier)
     {
         var isRepeated = slice.Lease.RecordColdRead(slice, clock.MonotonicUs, RepeatWindowUs);
         if ((isRepeated && TryAcquireCacheBudget(slice.Length)) || Blocks.TryAcquire(origin, slice.Position, slice.End) is not { } blocks)
         {
-            LoadIntoPageCache(slice);
+            LoadIntoPageCache(slice, verifier);
             return null;
         }
 
@@ -83,6 +84,11 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
         {
             blocks.ForEach(block => block.Release());
             throw;
+        }
+
+        foreach (var block in blocks)
+        {
+            verifier.Append(block.InMemory[Math.Max(0, slice.Position - block.Start)..(Math.Min(slice.End, block.End) - block.Start)]);
         }
 
         // The next fetch of this partition probably has the same size.
@@ -140,7 +146,7 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
 
     /// <summary>Reads a slice, so that sending it does not wait for the disk. Blocks.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
-    internal static void LoadIntoPageCache(FileSlice slice)
+    internal static void LoadIntoPageCache(FileSlice slice, BatchVerifier verifier)
     {
         // Without the prefetch, the kernel would read ahead of the slice. The next slice would then be cached too, sending it would
         // continue the read-ahead, and the rest of the segment would escape the rate limit.
@@ -154,6 +160,7 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
                 && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.End - position)), position) is > 0 and var read
             )
             {
+                verifier.Append(chunk.AsSpan(0, read));
                 position += read;
             }
 

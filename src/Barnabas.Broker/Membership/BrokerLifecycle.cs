@@ -45,6 +45,7 @@ public sealed class BrokerLifecycle(
         _cordoned = [];
     private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
     private volatile List<Uuid> _demoted = [];
+    private (Uuid TopicId, int Partition)[] _damaged = [];
 
     // The number of resignations, how many of them the controller has responded to, and the end of its metadata at that time.
     private long _resignations,
@@ -210,6 +211,19 @@ public sealed class BrokerLifecycle(
         static (Uuid, sbyte) Identify(BrokerHeartbeatRequest.Impaired directory) => (directory.DirectoryId, directory.Cause);
     }
 
+    /// <summary>Reports all damaged replicas, which should not lead while others can.</summary>
+    public void ReportDamaged((Uuid TopicId, int Partition)[] replicas)
+    {
+        lock (_lock)
+        {
+            if (!replicas.SequenceEqual(_damaged) && !_wantsShutDown)
+            {
+                _damaged = replicas;
+                ReportDirectories();
+            }
+        }
+    }
+
     /// <summary>Reports the complete set of cordoned log directories, which accept no new replicas.</summary>
     public void ReportCordoned(ImmutableArray<Uuid> directories)
     {
@@ -306,6 +320,10 @@ public sealed class BrokerLifecycle(
             LogEnds = logEnds ?? [],
             ImpairedLogDirs = _impaired.Directories,
             LostFollowers = [.. _impaired.LostFollowers],
+            DamagedReplicas =
+            [
+                .. _damaged.Select(each => new BrokerHeartbeatRequest.Damaged { TopicId = each.TopicId, PartitionIndex = each.Partition }),
+            ],
             MinInsyncReplicas = _impaired.MinInsyncReplicas,
             HasResigned = resignations != Volatile.Read(ref _settledResignations),
         };

@@ -223,8 +223,10 @@ internal sealed class BrokerStage
             )
         );
 
+        Repair = new BrokerRepair(_broker, dependencies.Disk, Logs.Directories, lifecycle, CreateConnections());
+
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
-        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing];
+        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];
         if (TierSettings.IsEnabled(config))
         {
             var tieringPeers = CreatePeers("tiering-requests", $"broker-{config.NodeId}-tiering", featureRandom.Split());
@@ -269,6 +271,8 @@ internal sealed class BrokerStage
     public BrokerCoordinators Coordinators { get; }
 
     public BrokerHealing Healing { get; }
+
+    public BrokerRepair Repair { get; }
 
     public BrokerShares Shares { get; }
 
@@ -390,7 +394,7 @@ internal sealed class BrokerStage
     public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
         _backgroundReader.Close();
-        _replication.Close(() => Logs.Close(closed));
+        Repair.Close(() => _replication.Close(() => Logs.Close(closed)));
     }
 
     private InternalProducer CreateProducer(BrokerConnections connections)

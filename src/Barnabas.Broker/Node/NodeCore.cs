@@ -11,6 +11,7 @@ using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Node;
@@ -30,6 +31,7 @@ internal sealed class NodeCore
     // Each of these is null until the startup reaches it. The shutdown handles a startup that ended at any point.
     private ClusterDiscovery? _discovery;
     private DiscoveredCluster? _cluster;
+    private string? _metadataDamage;
     private NodeDirectories? _directories;
     private MetadataStage? _metadata;
     private BrokerStage? _broker;
@@ -84,13 +86,18 @@ internal sealed class NodeCore
     public Exception? Failure => _failure.Cause;
 
     /// <summary>
-    /// Discovers the cluster of a node that has no data yet, waiting for other nodes without a timeout; <paramref name="joined"/> then runs
-    /// on the control thread. If the node already has data, <paramref name="joined"/> runs immediately.
+    /// Discovers the cluster of a node whose metadata is absent or damaged, waiting for other nodes without a timeout.
+    /// <paramref name="joined"/> then runs on the control thread, and otherwise immediately.
     /// </summary>
     /// <exception cref="IOException">The controller listener cannot be bound.</exception>
     public void Join(Action joined)
     {
-        if (!ClusterDiscovery.IsNeeded(_config, _dependencies.Disk))
+        _metadataDamage = ClusterDiscovery.FindDamage(_config, _dependencies.Disk, Clock.WallMs);
+        if (_metadataDamage is not null)
+        {
+            _dependencies.Log.Warn("metadata", $"{_metadataDamage}. This node fetches the metadata again from the controllers");
+        }
+        else if (!ClusterDiscovery.IsNeeded(_config, _dependencies.Disk))
         {
             joined();
             return;
@@ -108,7 +115,7 @@ internal sealed class NodeCore
             _network.Tls,
             _network.Sasl
         );
-        _discovery.Start(_dependencies.Disk, cluster =>
+        _discovery.Start(_dependencies.Disk, _metadataDamage, cluster =>
         {
             _cluster = cluster;
             joined();
@@ -133,7 +140,15 @@ internal sealed class NodeCore
                 Cluster = _cluster,
                 ForEach = _dependencies.ForEach,
                 ValidateMetadata = directory =>
-                    otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
+                {
+                    // The first check has run without the directory's lock.
+                    if (_metadataDamage is not null && ClusterDiscovery.FindDamage(config, _dependencies.Disk, Clock.WallMs) is { } damage)
+                    {
+                        new DamagedMetadata(_dependencies.Disk, directory.Path).SetAside(damage);
+                    }
+
+                    otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock);
+                },
             }
         );
         if (!config.HasPeers && otherVoters.Count > 0)

@@ -78,7 +78,13 @@ public sealed class QuorumDriver
             new Loop("metadata-committed", dependencies.Background, dependencies.Clock)
         );
         ReadLoop = new Loop("metadata-reading", dependencies.Background, dependencies.Clock);
-        Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain);
+        Scrubber = new MetadataScrubber(
+            _context,
+            _executor,
+            _snapshots,
+            new Loop("metadata-scrub", dependencies.Background, dependencies.Clock)
+        );
+        Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain, Scrubber.Request);
         _voterAddresses = new VoterAddresses(_context);
         _timers = new ControllerTimers(_context, Decide);
         _tick = new LoopTimer(Loop, Tick);
@@ -122,6 +128,9 @@ public sealed class QuorumDriver
 
     /// <summary>Serves the metadata log to other nodes.</summary>
     internal MetadataFetchServer Fetches { get; }
+
+    /// <summary>Verifies the log and its latest snapshot.</summary>
+    internal MetadataScrubber Scrubber { get; }
 
     /// <summary>Handles changes of the voter set.</summary>
     internal VoterRequests VoterRequests { get; }
@@ -193,6 +202,7 @@ public sealed class QuorumDriver
             if (_dependencies is { Node.HasPeers: true, Peers: { } peers })
             {
                 new LoopTimer(Loop, () => WarnIfStillWaiting(peers)).Set(LeaderSearch.WarningDelayMs);
+                Scrubber.Start();
             }
 
             Node.Raft.Start(NowMs);
@@ -207,6 +217,7 @@ public sealed class QuorumDriver
             _follower?.Stop();
             _voterRegistration?.Stop();
             _tick.Cancel();
+            Scrubber.Stop();
             Node.Raft.Resign(NowMs);
             _executor.Run(() =>
             {
@@ -353,12 +364,25 @@ public sealed class QuorumDriver
         if (!_context.HasFailed && !_isStopped && !_writes.IsWaiting)
         {
             _committed.Update();
+            EndCatchingUp();
             _follower?.FetchIfIdle();
             _voterRegistration?.Update();
             if (Node.Raft.NextDueMs is var dueMs && dueMs != long.MaxValue)
             {
                 _tick.Set(Math.Max(0, dueMs - NowMs));
             }
+        }
+    }
+
+    private void EndCatchingUp()
+    {
+        if (Node.Raft.IsCatchingUp && _follower is { HasCaughtUp: true } && Node.Raft.StoredOffset >= Node.Raft.HighWatermark)
+        {
+            Node.Raft.IsCatchingUp = false;
+            _executor.PostJob(Node.Damage.OnCaughtUp);
+            _dependencies.Node.Report(
+                $"the metadata log is complete again. The files that end in .damaged in {_dependencies.Node.MetadataDirectory} can be deleted"
+            );
         }
     }
 

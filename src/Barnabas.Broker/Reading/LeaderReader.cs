@@ -7,6 +7,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
 using Barnabas.Log;
+using Barnabas.Log.Batches;
 using Barnabas.Messages;
 using Barnabas.Protocol;
 
@@ -62,6 +63,11 @@ internal sealed class LeaderReader(BrokerContext broker, BrokerConnections broke
                     bytes.Advance(slice.Length);
                 })
                 .Error;
+            if (!BatchVerifier.AreValid(bytes.Written))
+            {
+                replica.Suspect(offset);
+            }
+
             await steps.YieldAsync();
             return (error, parse(bytes.Written));
         }

@@ -54,6 +54,8 @@ public sealed class MetadataNode
             dependencies.Raft,
             new RaftStart(StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset)
         );
+        Damage = new DamagedMetadata(dependencies.Disk, dependencies.LogDirectory);
+        Raft.IsCatchingUp = Damage.IsCatchingUp;
         StateLog = new MetadataStateLog(Raft, Replica);
         var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
         var stateMachine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
@@ -79,6 +81,8 @@ public sealed class MetadataNode
     public MetadataStateLog StateLog { get; }
 
     public QuorumStateFile StateFile { get; }
+
+    public DamagedMetadata Damage { get; }
 
     /// <summary>The records that the controller writes to an empty log.</summary>
     public IReadOnlyList<MetadataRecord> Bootstrap { get; }

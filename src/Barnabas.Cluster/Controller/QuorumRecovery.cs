@@ -39,6 +39,15 @@ public static class QuorumRecovery
     {
         var node = MetadataNode.Load(dependencies, new MetadataPublisher(), nowMs);
         var log = node.Replica.Log;
+        if (node.Raft.IsCatchingUp)
+        {
+            log.Abandon();
+            throw new IOException(
+                "this node has not yet fetched its damaged metadata again, so it may lack topics. Use another controller, or delete "
+                    + $"{node.Damage.CatchingUpPath} to accept that"
+            );
+        }
+
         var epoch = node.Raft.State.Epoch + 1;
         node.StateFile.Store(new QuorumState(epoch, -1, null), null);
         using var bytes = new ByteWriter();

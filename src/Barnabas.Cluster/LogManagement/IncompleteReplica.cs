@@ -2,14 +2,14 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Log;
 using Barnabas.Log.Recovery;
 
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Watches a replica whose log has lost records, until a new copy replaces it or the other replicas turn out to lack them too. It leads
-/// only while no other replica is in the ISR. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Watches a replica whose log has lost records, until they are restored, a new copy replaces the log, or the other replicas turn out to
+/// lack them too. It leads only while no other replica is in the ISR.
+/// Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class IncompleteReplica(
     Replica replica,
@@ -19,7 +19,6 @@ internal sealed class IncompleteReplica(
 )
 {
     private const long CheckMs = 200;
-    private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "its coordinator is being loaded again");
 
     private int? _resignedEpoch;
     private bool _hasReportedSpace;
@@ -28,6 +27,8 @@ internal sealed class IncompleteReplica(
     private int NodeId => dependencies.NodeId;
 
     private ReplicaDirectory Directory => dependencies.Directories.GetDirectory(replica);
+
+    private bool NeedsCopy => replica is { RepairOutlook: RepairOutlook.NeedsCopy, Following.NeedsNewCopy: true };
 
     /// <summary>Starts the checks, if the replica's log has lost records.</summary>
     public static void Watch(Replica replica, LocalReplicas replicas, LocalReplicasDependencies dependencies)
@@ -40,12 +41,16 @@ internal sealed class IncompleteReplica(
 
     private void Start()
     {
-        var cause = missing.IsInferred ? "possibly because" : "because";
-        dependencies.Report(
-            $"{replica.Partition} lacks {missing}, {cause} a segment in {replica.Log.DirectoryPath} was deleted or shortened. "
-                + "This replica does not serve those offsets, and copies the log again from a replica that has them; start all replicas. "
-                + "To delete old records, use 'barnabas topic trim'"
-        );
+        if (!missing.IsCorrupt)
+        {
+            var cause = missing.IsInferred ? "possibly because" : "because";
+            dependencies.Report(
+                $"{replica.Partition} lacks {missing}, {cause} a segment in {replica.Log.DirectoryPath} was deleted or shortened. This "
+                    + "replica does not serve those offsets, and copies them again from a replica that has them; start all replicas. "
+                    + "To delete old records, use 'barnabas topic trim'"
+            );
+        }
+
         ScheduleCheck();
     }
 
@@ -65,12 +70,18 @@ internal sealed class IncompleteReplica(
         }
 
         var partition = replicas.Image.Topics.Find(replica.TopicId)!.Partitions[replica.Partition.Partition];
-        if (replica.Log.Missing != missing)
+        var current = replica.Log.Missing;
+        missing = missing.IsRestored && current?.NextOffset == missing.NextOffset ? current : missing;
+        if (current != missing)
         {
-            dependencies.Report(
-                $"{replica.Partition} continues without {missing}: they were deleted or uploaded, or its peers lack them too"
-            );
-            replica.Shard.Loop.Post(new ActionTask(Reopen));
+            if (missing is { IsRestored: false, IsCorrupt: false })
+            {
+                dependencies.Report(
+                    $"{replica.Partition} continues without {missing}: they were deleted or uploaded, or its peers lack them too"
+                );
+            }
+
+            replicas.Reopen(replica, watches: true);
             return;
         }
 
@@ -82,11 +93,11 @@ internal sealed class IncompleteReplica(
         {
             replica.Shard.Loop.Post(new ActionTask(() => AcceptIfShared(partition)));
         }
-        else if (partition.Isr.Contains(NodeId) || (replica.Following.NeedsNewCopy && partition.EligibleLeaderReplicas.Contains(NodeId)))
+        else if (partition.Isr.Contains(NodeId) || (NeedsCopy && partition.EligibleLeaderReplicas.Contains(NodeId)))
         {
             Resign(partition);
         }
-        else if (replica.Following.NeedsNewCopy)
+        else if (NeedsCopy)
         {
             CopyAgain();
         }
@@ -125,7 +136,7 @@ internal sealed class IncompleteReplica(
 
     private void CopyAgain()
     {
-        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + EstimateSize());
+        var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + missing.EstimateSize(replica.View, replica.State.Config));
         if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
             replicas.Recreate(replica);
@@ -139,16 +150,6 @@ internal sealed class IncompleteReplica(
                     + $"Free some space, or delete the records before offset {missing.NextOffset} with 'barnabas topic trim'"
             );
         }
-    }
-
-    // The offsets of a compacted range say nothing about its size, and a tiered range includes remote records.
-    private long EstimateSize()
-    {
-        var view = replica.View;
-        var bytesPerOffset = view.SizeBytes / Math.Max(1, view.LogEndOffset - view.FirstSegmentOffset);
-        return missing.IsInferred && replica.State.Config.Tiering is null && !replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
-            ? bytesPerOffset * Math.Max(0, missing.NextOffset - Math.Max(missing.FirstOffset, view.LogStartOffset))
-            : missing.SizeBytes;
     }
 
     // Replicas often lose segments together, and each would otherwise count on the same free space.
@@ -190,31 +191,5 @@ internal sealed class IncompleteReplica(
                     + "outside the ISR. Restore the missing segments of one replica, or delete the gaps with 'barnabas topic trim'"
             );
         }
-    }
-
-    // Runs on the shard. A coordinator whose load has failed at the gap loads again after any suspension.
-    private void Reopen()
-    {
-        var isReopened = replica.TrySuspendAfterTurn(Reopening);
-        if (isReopened)
-        {
-            replica.TryRun(replica.Resume);
-        }
-
-        replicas.Post(() =>
-        {
-            if (!replicas.IsCurrent(replica))
-            {
-                return;
-            }
-
-            // Otherwise, the rewind or the move that has suspended the replica reports its directory.
-            if (isReopened)
-            {
-                replicas.OnResumed(replica);
-            }
-
-            Watch(replica, replicas, dependencies);
-        });
     }
 }

@@ -22,6 +22,7 @@ public sealed class LocalReplicas
     private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
     private static readonly ReplicaFailure Reassigned = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
     private static readonly ReplicaFailure Incomplete = new(ErrorCode.NotLeaderOrFollower, "its log lacks records, and is copied again");
+    private static readonly ReplicaFailure Reopening = new(ErrorCode.NotLeaderOrFollower, "its log is being repaired");
     private readonly LocalReplicasDependencies _dependencies;
     private readonly BusyNames _busy = new();
     private readonly ChangeRounds _rounds;
@@ -469,6 +470,36 @@ public sealed class LocalReplicas
             Assignments.Flush();
         }
     }
+
+    /// <summary>
+    /// Suspends and resumes a replica, so that a coordinator whose load has failed loads again, and a follower sends its position again.
+    /// With <paramref name="watches"/>, an <see cref="IncompleteReplica"/> then handles any missing records. Thread-safe.
+    /// </summary>
+    internal void Reopen(Replica replica, bool watches) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                var isReopened = replica.TrySuspendAfterTurn(Reopening);
+                if (isReopened)
+                {
+                    replica.TryRun(replica.Resume);
+                }
+
+                Post(() =>
+                {
+                    // Otherwise, the rewind or the move that has suspended the replica reports its directory.
+                    if (isReopened && IsCurrent(replica))
+                    {
+                        OnResumed(replica);
+                    }
+
+                    if (watches && IsCurrent(replica))
+                    {
+                        IncompleteReplica.Watch(replica, this, _dependencies);
+                    }
+                });
+            })
+        );
 
     /// <summary>Returns whether the replica is in the table, and the broker is not stopping.</summary>
     internal bool IsCurrent(Replica replica) => !_isStopping && Table.Find(replica.TopicId, replica.Partition.Partition) == replica;

@@ -49,6 +49,7 @@ public sealed class Replica
     private bool _touched;
     private bool _hasEnded;
     private volatile int _suspensions;
+    private volatile RepairOutlook _repairOutlook;
     private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
@@ -143,6 +144,13 @@ public sealed class Replica
 
     /// <summary>What outlasts a move. Use only on the shard, and change it only while the replica is online.</summary>
     internal LeaderState Leader => _leader;
+
+    /// <summary>The prospects of the log, if it is damaged. Thread-safe.</summary>
+    internal RepairOutlook RepairOutlook
+    {
+        get => _repairOutlook;
+        set => _repairOutlook = value;
+    }
 
     /// <summary>The parked fetches that have no session.</summary>
     internal FetchWaiters Waiters { get; } = new();
@@ -499,7 +507,8 @@ public sealed class Replica
     /// The view that was read, if the reader retries. The error is ignored if that view is outdated, because a truncation shortens the file
     /// under its readers.
     /// </param>
-    public void ReadFailed(Exception error, LogView? view = null) =>
+    /// <param name="offset">The offset that was read, near which the log is then checked, or -1 to check all of it.</param>
+    public void ReadFailed(Exception error, LogView? view = null, long offset = -1) =>
         Shard.Loop.Post(
             new ActionTask(() =>
             {
@@ -510,9 +519,16 @@ public sealed class Replica
                 else if (_failure is null && (view is null || View.ContainsAllSegments(view)))
                 {
                     Shard.OnReadFailure(this, error);
+                    if (error is CorruptLogException or MalformedException or FileNotFoundException)
+                    {
+                        Suspect(offset);
+                    }
                 }
             })
         );
+
+    /// <summary>Has the log checked near an offset at which a reader has found invalid bytes, or entirely for -1. Thread-safe.</summary>
+    public void Suspect(long offset) => Shard.Health.Suspected?.Invoke(this, offset);
 
     /// <summary>
     /// Runs an action that uses the log, and returns false if it throws. The replica is then offline. Call on the shard.

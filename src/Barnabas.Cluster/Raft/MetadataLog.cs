@@ -5,6 +5,7 @@ using Barnabas.Log;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Retention;
+using Barnabas.Log.Segments;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Raft;
@@ -85,7 +86,8 @@ public sealed class MetadataLog
     /// <paramref name="snapshot"/> is discarded and restarts at the snapshot's end offset. If newer snapshots are corrupt, the log must
     /// contain their records, up to <paramref name="coveredOffset"/>.
     /// </summary>
-    /// <exception cref="IOException">The disk failed, or records that no snapshot covers are corrupt or missing.</exception>
+    /// <exception cref="IOException">The disk failed.</exception>
+    /// <exception cref="DamagedMetadataException">Records that no snapshot covers are corrupt or missing.</exception>
     public static MetadataLog Open(
         IDisk disk,
         string directory,
@@ -117,7 +119,7 @@ public sealed class MetadataLog
         if (Validate(opened, directory, snapshot, coveredOffset) is { } error)
         {
             log.Abandon();
-            throw new IOException(error);
+            throw new DamagedMetadataException(error);
         }
 
         if (log.LogEndOffset < snapshot.EndOffset)
@@ -162,27 +164,10 @@ public sealed class MetadataLog
     }
 
     /// <summary>Returns the header of the last batch, or null if the log is empty.</summary>
-    public RecordBatchHeader? ReadLastHeader()
-    {
-        var view = _log.View;
-        if (
-            view.LogEndOffset <= view.LogStartOffset
-            || view.Slice(view.LogEndOffset - 1, 1, ReadLimit.LogEnd, minOneBatch: true).Bytes is not { IsEmpty: false } batch
-        )
-        {
-            return null;
-        }
-
-        try
-        {
-            Span<byte> bytes = stackalloc byte[RecordBatchHeader.HeaderBytes];
-            return RecordBatchHeader.TryRead(bytes[..batch.Data.Read(bytes, batch.Position)], out var header) ? header : null;
-        }
-        finally
-        {
-            batch.Release();
-        }
-    }
+    public RecordBatchHeader? ReadLastHeader() =>
+        _log.View is var view && view.LogEndOffset > view.LogStartOffset
+            ? ReadHeader(view.Slice(view.LogEndOffset - 1, 1, ReadLimit.LogEnd, minOneBatch: true).Bytes)
+            : null;
 
     /// <summary>Appends complete batches unchanged, with their own offsets and epochs.</summary>
     /// <exception cref="MalformedException">The batches are corrupt or do not continue the log. Nothing was appended.</exception>
@@ -299,19 +284,48 @@ public sealed class MetadataLog
         return plan is null ? null : _log.Delete(plan, nowMs);
     }
 
-    /// <summary>Returns an operator message if the log is unusable, or null.</summary>
+    /// <summary>Returns why the log is unusable, or null.</summary>
     private static string? Validate(OpenedLog opened, string directory, SnapshotId snapshot, long coveredOffset)
     {
         foreach (var corruption in opened.Report.CorruptRanges.Where(corruption => corruption.NextOffset > snapshot.EndOffset))
         {
-            return $"{directory} is corrupt in the middle of the log: {corruption}; restore the directory from a backup";
+            return $"{directory} is corrupt in the middle of the log: {corruption}";
         }
 
         var view = opened.Log.View;
-        return coveredOffset > snapshot.EndOffset && (view.LogStartOffset > snapshot.EndOffset || view.LogEndOffset < coveredOffset)
-            ? $"{directory} has a corrupt metadata snapshot up to offset {coveredOffset}, and older snapshots and the log do not cover "
-                + "its records; restore the directory from a backup"
+        if (coveredOffset > snapshot.EndOffset && (view.LogStartOffset > snapshot.EndOffset || view.LogEndOffset < coveredOffset))
+        {
+            return $"{directory} has a corrupt metadata snapshot up to offset {coveredOffset}, and older snapshots and the log do not "
+                + "cover its records";
+        }
+
+        var gapEnds = view.ListSealedSegments()
+            .Select(each => each.EndOffset)
+            .Where(end => end > snapshot.EndOffset && !Has(view, end - 1));
+        return gapEnds.Prepend(view.LogStartOffset).FirstOrDefault(end => end > snapshot.EndOffset, -1) is >= 0 and var gapEnd
+            ? $"{directory} lacks records before offset {gapEnd}, because a segment or a snapshot was deleted or shortened"
             : null;
+    }
+
+    private static bool Has(LogView view, long offset)
+    {
+        var slice = view.Slice(offset, 1, ReadLimit.LogEnd, minOneBatch: true);
+        return ReadHeader(slice.Bytes)?.BaseOffset <= offset;
+    }
+
+    private static RecordBatchHeader? ReadHeader(FileSlice batch)
+    {
+        try
+        {
+            Span<byte> bytes = stackalloc byte[RecordBatchHeader.HeaderBytes];
+            return !batch.IsEmpty && RecordBatchHeader.TryRead(bytes[..batch.Data.Read(bytes, batch.Position)], out var header)
+                ? header
+                : null;
+        }
+        finally
+        {
+            batch.Release();
+        }
     }
 
     /// <summary>Removes the remains of a failed append, or completes a failed truncation, if there is one. Blocks.</summary>

@@ -91,6 +91,11 @@ public sealed class RaftNode
 
     internal int SelfId => Settings.Self.Key.Id;
 
+    /// <summary>
+    /// Whether the log was discarded, and may lack records that this node has acknowledged. It then neither votes nor stands for election.
+    /// </summary>
+    public bool IsCatchingUp { get; set; }
+
     public bool IsVoter => Voters.Find(Settings.Self.Key) is not null;
 
     /// <summary>
@@ -98,7 +103,8 @@ public sealed class RaftNode
     /// may have the only complete log, and must be able to lead until other voters have replicated the removal.
     /// </summary>
     internal bool MayLead =>
-        IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null);
+        !IsCatchingUp
+        && (IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null));
 
     /// <summary>Activates the node. A sole voter elects itself immediately. Messages from other nodes may have arrived already.</summary>
     public void Start(long nowMs)
@@ -389,7 +395,8 @@ public sealed class RaftNode
     /// <summary>Returns a random number from 1 to <paramref name="max"/>.</summary>
     internal long NextRandom(long max) => 1 + _randomness.Next((int)Math.Clamp(max, 1, int.MaxValue));
 
-    private bool IsLogUpToDate(VoteMessage vote) => (vote.LastEpoch, vote.EndOffset).CompareTo((LastEpoch, EndOffset)) >= 0;
+    private bool IsLogUpToDate(VoteMessage vote) =>
+        !IsCatchingUp && (vote.LastEpoch, vote.EndOffset).CompareTo((LastEpoch, EndOffset)) >= 0;
 
     private bool HandlePreVote(VoteMessage vote, long nowMs)
     {

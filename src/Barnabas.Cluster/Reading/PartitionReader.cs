@@ -17,6 +17,15 @@ public static class PartitionReader
     /// <summary>Returns OFFSET_OUT_OF_RANGE if a read at the offset would, and NONE otherwise. Does not access the disk.</summary>
     public static ErrorCode CheckRange(LogView view, long offset) => view.IsInRange(offset) ? ErrorCode.None : ErrorCode.OffsetOutOfRange;
 
+    /// <summary>
+    /// Returns the error for corrupt records. Clients retry KAFKA_STORAGE_ERROR, which helps while a repair or another leader is expected.
+    /// They pass CORRUPT_MESSAGE to the application.
+    /// </summary>
+    public static ErrorCode GetCorruptionError(Replica replica) =>
+        replica is { State.ReplicaCount: > 1, RepairOutlook: not RepairOutlook.Doubtful }
+            ? ErrorCode.KafkaStorageError
+            : ErrorCode.CorruptMessage;
+
     /// <summary>Returns whether an offset is in the log, but below the local log start offset.</summary>
     public static bool IsRemote(LogView view, long offset) => offset < view.LocalLogStartOffset && offset >= view.LogStartOffset;
 
@@ -40,7 +49,7 @@ public static class PartitionReader
         catch (Exception e) when (ContainedFailures.CanContain(e))
         {
             slice = default;
-            return Fail(replica, view, e);
+            return Fail(replica, view, e, range.Offset);
         }
 
         return slice.ErrorCode switch
@@ -48,6 +57,7 @@ public static class PartitionReader
             ErrorCode.None => ReadResult.Completed,
             ErrorCode.OffsetMovedToTieredStorage => ReadRemote(replica, view, range, mayBlock, out slice),
             _ when slice.IsStale => new ReadResult(ReadStatus.Stale),
+            ErrorCode.CorruptMessage => new ReadResult(ReadStatus.Failed, GetCorruptionError(replica)),
             var error => new ReadResult(ReadStatus.Failed, error),
         };
     }
@@ -79,7 +89,7 @@ public static class PartitionReader
         }
         catch (Exception e) when (ContainedFailures.CanContain(e))
         {
-            return Fail(replica, view, e);
+            return Fail(replica, view, e, range.Offset);
         }
         finally
         {
@@ -108,7 +118,7 @@ public static class PartitionReader
         var result = Read(replica, range, copy);
 
         // Unless a truncation has shortened the file during the read, a retry would find the same corruption.
-        return result.Cause is CorruptLogException && !generation.HasEnded ? result with { Error = ErrorCode.CorruptMessage } : result;
+        return result.Cause is CorruptLogException && !generation.HasEnded ? result with { Error = GetCorruptionError(replica) } : result;
     }
 
     /// <summary>Finds the first record with a timestamp or a later one. Blocks.</summary>
@@ -185,7 +195,7 @@ public static class PartitionReader
         }
         catch (Exception e) when (ContainedFailures.CanContain(e))
         {
-            Fail(replica, view, e);
+            Fail(replica, view, e, offset);
             return null;
         }
     }
@@ -193,9 +203,9 @@ public static class PartitionReader
     /// <summary>
     /// Reports an exception from a local segment of the view, such as from the bytes of a slice. An I/O error takes the directory offline.
     /// </summary>
-    public static ReadResult Fail(Replica replica, LogView view, Exception cause)
+    public static ReadResult Fail(Replica replica, LogView view, Exception cause, long offset = -1)
     {
-        replica.ReadFailed(cause, view);
+        replica.ReadFailed(cause, view, offset);
         return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError, cause);
     }
 

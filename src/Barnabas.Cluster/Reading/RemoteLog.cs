@@ -29,6 +29,9 @@ public interface IRemoteReader
     /// <summary>Finds batches. Returns null if no remote record follows the offset, so that the read continues in the local log.</summary>
     ReadResult? Read(LogView view, in ReadRange range, out LogSlice slice);
 
+    /// <summary>Finds the uploaded copy of local batches. Returns null if there is none.</summary>
+    ReadResult? ReadCopy(LogView view, in ReadRange range, out LogSlice slice);
+
     /// <summary>Finds the first record with this timestamp or a later one.</summary>
     ReadResult FindByTimestamp(LogView view, long timestampMs, out TimestampedOffset? found);
 

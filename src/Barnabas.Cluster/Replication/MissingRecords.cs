@@ -47,8 +47,9 @@ internal static class MissingRecords
     }
 
     /// <summary>
-    /// Gives up a leader's first missing range if it was deleted or uploaded, or if every follower lacks all of it. Calls
-    /// <paramref name="onConflict"/> if only an operator can resolve the range, because no replica is complete and their gaps differ.
+    /// Gives up a leader's first missing range if it was deleted or uploaded, or if every follower lacks all of it. A leader
+    /// keeps a corrupt log. Calls <paramref name="onConflict"/>
+    /// if only an operator can resolve the range, because no replica is complete and their gaps differ.
     /// </summary>
     public static void AcceptIfShared(Replica leader, int[] followerIds, Action onConflict)
     {
@@ -58,7 +59,7 @@ internal static class MissingRecords
         var sharedEnd = gaps.Select(gap => gap.First >= 0 && gap.First <= first ? gap.Next : first).Append(next).Min();
         var isUploaded =
             view.HasRemotePrefix && CanBeRemote(view, next) && PartitionReader.FindRemote(leader)?.FindUploadedEnd(view) >= next;
-        if (first >= next || sharedEnd == next || isUploaded)
+        if (missing.IsCorrupt || first >= next || sharedEnd == next || isUploaded)
         {
             leader.Log.AcceptMissing();
         }

@@ -60,6 +60,10 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
                         {
                             leader.Replica.ReadFailed(diskError);
                         }
+                        else
+                        {
+                            leader.Replica.Suspect(-1);
+                        }
 
                         done(false);
                     });

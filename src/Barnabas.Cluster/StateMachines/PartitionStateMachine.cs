@@ -173,6 +173,10 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
                     {
                         _replica.ReadFailed(e);
                     }
+                    else
+                    {
+                        _replica.Suspect(offset);
+                    }
 
                     Loop.Post(new ActionTask(() => FailLoad(load, e)));
                 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.IO.Hashing;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Batches;
@@ -14,7 +13,7 @@ internal readonly struct StoredBatch
     internal const int HeaderBytes = RecordBatchHeader.HeaderBytes;
 
     /// <summary>The size of the smallest magic 0 entry: offset, size, checksum, magic, attributes and two empty fields.</summary>
-    private const int MinLegacyBytes = 26;
+    internal const int MinLegacyBytes = 26;
 
     private StoredBatch(in RecordBatchHeader header)
     {
@@ -88,9 +87,7 @@ internal readonly struct StoredBatch
     }
 
     internal bool HasValidCrc(ReadOnlySpan<byte> batch) =>
-        Magic == RecordBatchHeader.MagicV2
-            ? BatchStamp.ComputeCrc(batch) == Header.Crc
-            : Crc32.HashToUInt32(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
+        Magic == RecordBatchHeader.MagicV2 ? BatchStamp.ComputeCrc(batch) == Header.Crc : new BatchChecksum(batch).IsValid;
 
     /// <summary>
     /// Returns whether the bytes are complete, valid batches with ascending offsets at or above <paramref name="logEnd"/>.

@@ -7,7 +7,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Log.Compaction;
 
-/// <summary>Writes the <c>.cleaned</c> files of one new segment. Owned by its compaction job. Blocks on disk I/O.</summary>
+/// <summary>Writes the <c>.cleaned</c> files of one new segment. Owned by its compaction or repair. Blocks on disk I/O.</summary>
 internal sealed class CleanedWriter
 {
     private const int MaxPendingBytes = 256 << 10;
@@ -17,19 +17,16 @@ internal sealed class CleanedWriter
     private readonly int _indexIntervalBytes;
     private int _writtenBytes;
 
-    internal CleanedWriter(IDisk disk, Segment[] sources, int indexIntervalBytes, ByteWriter output)
+    /// <summary>Creates the file of a segment that has the modification time of <paramref name="neighbor"/>.</summary>
+    internal CleanedWriter(Segment neighbor, long baseOffset, int indexIntervalBytes, ByteWriter output)
     {
-        _disk = disk;
+        _disk = neighbor.Disk;
         _indexIntervalBytes = indexIntervalBytes;
         _output = output;
         output.Reset();
-        var first = sources[0];
-        var last = sources[^1];
-        var data = disk.OpenCached(first.GetPath(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
-        _segment = new Segment(disk, first.Directory, first.BaseOffset, new SegmentLease(data), new SegmentIndexes())
-        {
-            ModifiedMs = last.ModifiedMs,
-        };
+        var path = SegmentNames.GetPath(neighbor.Directory, baseOffset, SegmentNames.Data) + SegmentNames.Cleaned;
+        var lease = new SegmentLease(_disk.OpenCached(path, FileOpen.CreateOrTruncate));
+        _segment = new Segment(_disk, neighbor.Directory, baseOffset, lease, new SegmentIndexes()) { ModifiedMs = neighbor.ModifiedMs };
     }
 
     /// <summary>
@@ -60,6 +57,13 @@ internal sealed class CleanedWriter
         }
 
         return true;
+    }
+
+    /// <summary>Writes the pending batches, and returns the segment for reading.</summary>
+    internal Segment WriteBatches()
+    {
+        WritePending();
+        return _segment;
     }
 
     /// <summary>Writes and syncs all files of the segment, but does not sync the directory.</summary>

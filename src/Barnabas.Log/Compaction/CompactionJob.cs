@@ -25,7 +25,11 @@ public enum CompactionStep
 /// <summary>A group of segments and their replacement. Immutable.</summary>
 /// <param name="Old">The consecutive source segments.</param>
 /// <param name="New">The compacted segment, in synced <c>.cleaned</c> files.</param>
-internal sealed record CleanedGroup(Segment[] Old, Segment New);
+internal sealed record CleanedGroup(Segment[] Old, Segment New)
+{
+    /// <summary>The changes of the seal markers before and after the renames, if the group restores missing records.</summary>
+    public (Action Before, Action After)? Markers { get; init; }
+}
 
 /// <summary>
 /// One compaction of a log's sealed segments, which the job keeps open. Created by the log's owner, then owned by a background thread that
@@ -231,7 +235,7 @@ public sealed class CompactionJob : IDisposable
                 return CompactionStep.Done;
             }
 
-            _writer = new CleanedWriter(_input.Disk, next, _options.Config.IndexIntervalBytes, _output);
+            _writer = new CleanedWriter(next[^1], next[0].BaseOffset, _options.Config.IndexIntervalBytes, _output);
             _segmentIndex = 0;
             _reader.Open(next[0], 0);
         }

@@ -103,6 +103,21 @@ public sealed class LogCompaction
         return _swap;
     }
 
+    /// <summary>Keeps jobs from starting until the result is called, from any thread. Returns null if a job exists.</summary>
+    internal Action? TryExclude()
+    {
+        if (_hasJob)
+        {
+            return null;
+        }
+
+        _hasJob = true;
+        return () => _hasJob = false;
+    }
+
+    /// <summary>Creates the swap of a repaired segment, which a truncation then finishes first.</summary>
+    internal SwapJob CreateSwap(CleanedGroup group) => _swap = new SwapJob(_disk, group, []);
+
     /// <summary>
     /// Returns the unsynced segments that may hold transaction markers on which the job relied. If a power failure lost such a marker, its
     /// transaction would be open again, although compaction has already removed the records that the transaction superseded. The job's

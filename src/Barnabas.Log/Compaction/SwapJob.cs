@@ -100,11 +100,12 @@ public sealed class SwapJob
     private Action[] PlanRenames()
     {
         long? markedNextOffset = null;
+        var (removeMarkers, createMarkers) = _group.Markers ?? (RemoveMarkers, CreateMarker);
         return
         [
             DeleteLeftovers,
-            () => markedNextOffset = _group.Old[^1].SealMarker?.NextOffset,
-            () => SealMarker.Remove(_group.Old),
+            () => markedNextOffset = _group.Old.LastOrDefault()?.SealMarker?.NextOffset,
+            removeMarkers,
             // The markers that compaction relied on must be durable before any record is deleted because of them.
             () => Array.ForEach(_markers, segment => segment.Data.Sync()),
             () => RenameNewFiles("compact.before-swap-name", SegmentNames.Cleaned, SegmentNames.Swap),
@@ -112,14 +113,18 @@ public sealed class SwapJob
             RenameOldFiles,
             () => RenameNewFiles("compact.before-final-name", SegmentNames.Swap, ""),
             () => SyncNames("compact.before-names-are-durable"),
-            () =>
-            {
-                if (markedNextOffset is { } nextOffset)
-                {
-                    SealMarker.Create(_group.New, nextOffset);
-                }
-            },
+            createMarkers,
         ];
+
+        void RemoveMarkers() => SealMarker.Remove(_group.Old);
+
+        void CreateMarker()
+        {
+            if (markedNextOffset is { } nextOffset)
+            {
+                SealMarker.Create(_group.New, nextOffset);
+            }
+        }
     }
 
     // The data file is renamed first. While a data file has the .swap suffix, recovery deletes the indexes that have their final names,

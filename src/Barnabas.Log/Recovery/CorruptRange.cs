@@ -3,7 +3,7 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// A corrupt range in a log: bytes that are not a valid batch, but are followed by valid batches. The bytes stay in the file.
+/// A corrupt range in a log: bytes that are not a valid batch, and are not a torn tail. The bytes stay in the file.
 /// </summary>
 /// <param name="SegmentBaseOffset">The base offset of the segment.</param>
 /// <param name="Position">The first corrupt byte in the data file.</param>
@@ -12,6 +12,17 @@ namespace Barnabas.Log.Recovery;
 /// <param name="NextOffset">The first readable offset after the range.</param>
 public sealed record CorruptRange(long SegmentBaseOffset, int Position, int EndPosition, long FirstOffset, long NextOffset)
 {
+    internal bool Overlaps(CorruptRange other) => Position < other.EndPosition && other.Position < EndPosition;
+
+    internal CorruptRange Merge(CorruptRange other) =>
+        new(
+            SegmentBaseOffset,
+            Math.Min(Position, other.Position),
+            Math.Max(EndPosition, other.EndPosition),
+            Math.Min(FirstOffset, other.FirstOffset),
+            Math.Max(NextOffset, other.NextOffset)
+        );
+
     /// <inheritdoc/>
     public override string ToString() =>
         $"bytes {Position} to {EndPosition - 1} of {SegmentNames.GetPath("", SegmentBaseOffset, SegmentNames.Data)}, with the records from "

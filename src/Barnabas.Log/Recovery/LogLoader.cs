@@ -182,17 +182,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
-        var resetOffset = ProducerReset.GetOffset(request.Config, request.Partition.Partition);
-        var producers = ProducerReplay.Load(
-            _disk,
-            segments,
-            firstScanned?.BaseOffset ?? _logEnd,
-            _logEnd,
-            resetOffset,
-            snapshots,
-            OnAborted,
-            _rebuilt.Add
-        );
+        var producers = LoadProducers(segments, snapshots);
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, Math.Max(logStart, segments[0].BaseOffset), _logEnd);
@@ -235,6 +225,38 @@ internal sealed class LogLoader(LogOpenRequest request)
                 Rebuilt = _rebuilt,
             }
         );
+    }
+
+    // A replay across damage misses batches, such as the marker of a transaction, so it starts again at a snapshot after the damage.
+    private ProducerStates LoadProducers(Segment[] segments, List<long> snapshots)
+    {
+        var resetOffset = ProducerReset.GetOffset(request.Config, request.Partition.Partition);
+        var damageEnds =
+            from pair in segments.Zip(segments.Skip(1))
+            where pair.First.CorruptRanges is not null || pair.Second.MissingBefore is not null
+            where snapshots.Contains(pair.Second.BaseOffset)
+            select pair.Second.BaseOffset;
+        var startOffset = 0L;
+        foreach (var endOffset in damageEnds.ToList())
+        {
+            if (FindScanned(endOffset) < endOffset)
+            {
+                Replay(endOffset);
+            }
+
+            startOffset = endOffset;
+        }
+
+        return Replay(_logEnd);
+
+        long FindScanned(long endOffset) =>
+            Math.Min(
+                endOffset,
+                Array.Find(segments, each => each.BaseOffset >= startOffset && _scanned.Contains(each))?.BaseOffset ?? endOffset
+            );
+
+        ProducerStates Replay(long endOffset) =>
+            ProducerReplay.Load(_disk, segments, FindScanned(endOffset), endOffset, resetOffset, snapshots, OnAborted, _rebuilt.Add);
     }
 
     private void LoadEpochs()
@@ -568,7 +590,8 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private void OnAborted(Segment segment, AbortedTransaction aborted)
     {
-        if (_scanned.Contains(segment))
+        // An invalid snapshot makes a replay repeat the segments before it.
+        if (_scanned.Contains(segment) && (segment.Transactions.Entries is not [.., var last] || last.LastOffset < aborted.LastOffset))
         {
             segment.AddAborted(aborted);
         }

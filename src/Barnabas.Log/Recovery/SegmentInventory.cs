@@ -95,7 +95,14 @@ internal sealed class SegmentInventory
                 next++;
             }
 
-            if (next == segments.Count || segments[next].BaseOffset <= logStartOffset || (marker.IsInferred && !_damaged.Contains(marker)))
+            // A crash can leave the marker of a shortened segment whose rest a repair has restored.
+            var firstOffset = _validEnds.GetValueOrDefault(marker.BaseOffset, marker.BaseOffset);
+            var isDamaged = _damaged.Contains(marker);
+            if (
+                next == segments.Count
+                || segments[next].BaseOffset <= logStartOffset
+                || (isDamaged ? segments[next].BaseOffset <= firstOffset : marker.IsInferred)
+            )
             {
                 unused.Add(marker);
                 continue;
@@ -106,9 +113,8 @@ internal sealed class SegmentInventory
                 segments[next - 1].SealMarker = marker;
             }
 
-            if (_damaged.Contains(marker))
+            if (isDamaged)
             {
-                var firstOffset = _validEnds.GetValueOrDefault(marker.BaseOffset, marker.BaseOffset);
                 (segments[next].MissingBefore ??= new MissingRange(firstOffset, segments[next].BaseOffset)).Markers.Add(marker);
             }
         }

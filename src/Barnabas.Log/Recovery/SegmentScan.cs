@@ -81,7 +81,39 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             return false;
         }
 
-        return batch.HasValidCrc(ReadBytes(position, (int)batch.SizeBytes));
+        // A corrupt length can claim most of the file, which must not be loaded as a whole.
+        var end = position + batch.SizeBytes;
+        var checksum = new BatchChecksum(ReadBytes(position, (int)Math.Min(batch.SizeBytes, WindowBytes)));
+        for (position += WindowBytes; position < end; position += WindowBytes)
+        {
+            checksum.Append(ReadBytes(position, (int)Math.Min(end - position, WindowBytes)));
+        }
+
+        return checksum.IsValid;
+    }
+
+    /// <summary>
+    /// Returns the corrupt ranges from a batch boundary to the first valid batch after <paramref name="position"/>. Changes nothing.
+    /// </summary>
+    internal List<CorruptRange> FindCorruptRanges(int from, int position)
+    {
+        var ranges = new List<CorruptRange>();
+        while (from <= position && from < fileBytes)
+        {
+            if (TryReadBatch(from, out var batch) && !IsMisplaced(from, batch))
+            {
+                (_next, from) = (batch.LastOffset + 1, from + (int)batch.SizeBytes);
+                continue;
+            }
+
+            var valid = FindValidBatch(from + 1, out var nextOffset);
+            ranges.Add(
+                new(segment.BaseOffset, from, (int)(valid < 0 ? fileBytes : valid), _next, valid < 0 ? nextSegmentOffset : nextOffset)
+            );
+            from = ranges[^1].EndPosition;
+        }
+
+        return ranges;
     }
 
     private bool CanFollow(in StoredBatch batch) =>
@@ -147,6 +179,7 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             _windowLength = data.Read(_window.AsSpan(0, (int)Math.Min(_window.Length, fileBytes - position)), position);
         }
 
-        return _window.AsSpan((int)(position - _windowStart), Math.Min(length, (int)(_windowStart + _windowLength - position)));
+        CorruptLogException.ThrowIfShort(data, _windowStart + _windowLength, position + length);
+        return _window.AsSpan((int)(position - _windowStart), length);
     }
 }

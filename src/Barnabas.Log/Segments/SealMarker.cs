@@ -58,13 +58,22 @@ internal sealed record SealMarker(string Path, long BaseOffset, long NextOffset,
             ? new SealMarker(System.IO.Path.Join(directory, entry.Name), baseOffset, nextOffset, sizeBytes)
             : null;
 
-    private static SealMarker Write(Segment neighbor, long baseOffset, long nextOffset, int sizeBytes)
+    /// <summary>Returns a marker in the directory of a segment, without creating its file.</summary>
+    internal static SealMarker Describe(Segment neighbor, long baseOffset, long nextOffset, int sizeBytes)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{baseOffset:x}.{nextOffset:x}.{sizeBytes}{SegmentNames.Deleted}");
-        var marker = new SealMarker(System.IO.Path.Join(neighbor.Directory, name), baseOffset, nextOffset, sizeBytes);
+        return new SealMarker(System.IO.Path.Join(neighbor.Directory, name), baseOffset, nextOffset, sizeBytes);
+    }
+
+    /// <summary>Creates the file.</summary>
+    internal void Store(IDisk disk) => disk.Open(Path, FileOpen.CreateOrTruncate).Dispose();
+
+    private static SealMarker Write(Segment neighbor, long baseOffset, long nextOffset, int sizeBytes)
+    {
+        var marker = Describe(neighbor, baseOffset, nextOffset, sizeBytes);
         try
         {
-            neighbor.Disk.Open(marker.Path, FileOpen.CreateOrTruncate).Dispose();
+            marker.Store(neighbor.Disk);
         }
         catch (ResourceExhaustedException)
         {

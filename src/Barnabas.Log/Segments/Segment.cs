@@ -17,6 +17,7 @@ internal sealed class Segment
     private OffsetIndex? _offsets;
     private TimeIndex? _times;
     private TailPositionCache? _marks;
+    private CorruptRange[]? _corruptRanges;
     private long _maxTimestampMs = NotLoaded;
     private int _bytesSinceIndexEntry;
     private int _reservedEnd;
@@ -102,8 +103,11 @@ internal sealed class Segment
     /// <summary>The last offset of the batch with the largest timestamp.</summary>
     internal long OffsetOfMaxTimestamp { get; private set; }
 
-    /// <summary>The corrupt ranges that recovery found, in order, or null if there are none.</summary>
-    internal CorruptRange[]? CorruptRanges { get; private set; }
+    /// <summary>Whether <see cref="MissingBefore"/> was restored, which older views lack. Any thread may read it.</summary>
+    internal bool FollowsRestored { get; set; }
+
+    /// <summary>The known corrupt ranges in order, or null if there are none. Any thread may read them.</summary>
+    internal CorruptRange[]? CorruptRanges => _corruptRanges;
 
     /// <summary>Whether the offset index is in memory.</summary>
     internal bool IsIndexLoaded => Volatile.Read(ref _offsets) is not null;
@@ -174,8 +178,22 @@ internal sealed class Segment
     /// <summary>Records a corrupt range at the end of the scanned data. The bytes stay in the file. Recovery only.</summary>
     internal void Skip(CorruptRange range)
     {
-        CorruptRanges = [.. CorruptRanges ?? [], range];
+        AddCorruptRange(range);
         SizeBytes = range.EndPosition;
+    }
+
+    /// <summary>Makes reads avoid a range. It is merged with the known ranges that it overlaps. Thread-safe.</summary>
+    internal void AddCorruptRange(CorruptRange range)
+    {
+        CorruptRange[]? before,
+            after;
+        do
+        {
+            before = _corruptRanges;
+            var overlapping = Array.FindAll(before ?? [], range.Overlaps);
+            var merged = overlapping.Aggregate(range, (left, right) => left.Merge(right));
+            after = [.. (before ?? []).Except(overlapping).Append(merged).OrderBy(each => each.Position)];
+        } while (Interlocked.CompareExchange(ref _corruptRanges, after, before) != before);
     }
 
     /// <summary>Records a transaction that a marker in this segment aborted. Owner only.</summary>
@@ -358,7 +376,7 @@ internal sealed class Segment
         return new Segment(_disk, Directory, BaseOffset, Lease, indexes)
         {
             ModifiedMs = ModifiedMs,
-            CorruptRanges = CorruptRanges?.Where(d => d.EndPosition <= position).ToArray() is { Length: > 0 } kept ? kept : null,
+            _corruptRanges = CorruptRanges?.Where(d => d.EndPosition <= position).ToArray() is { Length: > 0 } kept ? kept : null,
         };
     }
 

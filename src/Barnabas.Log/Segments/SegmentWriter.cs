@@ -186,6 +186,14 @@ internal sealed class SegmentWriter
         Segments = [.. Segments[..at], replacement, .. Segments[(at + old.Length)..]];
     }
 
+    /// <summary>Adds a sealed segment that fills a gap.</summary>
+    internal void Insert(Segment restored)
+    {
+        var at = Array.FindIndex(Segments, segment => segment.BaseOffset >= restored.BaseOffset);
+        Check.That(at >= 0 && Segments[at].BaseOffset > restored.BaseOffset);
+        Segments = [.. Segments[..at], restored, .. Segments[at..]];
+    }
+
     /// <summary>Replaces the segment list after a truncation, and releases the files that are no longer in it.</summary>
     internal void Replace(Segment[] segments)
     {

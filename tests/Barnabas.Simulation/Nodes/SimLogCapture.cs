@@ -47,6 +47,9 @@ internal sealed class SimLogCapture : MemoryStream
             case "replicas" or "cleaner" or "groups" or "transactions" when level is "warn" or "error":
                 _reports.Add(Field("message"));
                 break;
+            case "healing" or "metadata" when Field("message").Contains(" is damaged", StringComparison.Ordinal):
+                _handlerErrors.Add(Field("message"));
+                break;
             case "failure" when !IsExpected(Field("message"), fault):
                 _handlerErrors.Add($"{Field("message")}: {fault}");
                 break;

@@ -65,7 +65,10 @@ internal sealed class SimNode
                 },
             }
         );
-        if (!ClusterDiscovery.IsNeeded(environment.Config, environment.Disk))
+        if (
+            !ClusterDiscovery.IsNeeded(environment.Config, environment.Disk)
+            && ClusterDiscovery.FindDamage(environment.Config, environment.Disk, environment.Clock.WallMs) is null
+        )
         {
             Load();
         }

@@ -1,8 +1,11 @@
 using System.Net;
+using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Raft;
 using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 
@@ -14,6 +17,8 @@ namespace Barnabas.Simulation.Operators;
 /// </summary>
 internal sealed class OperatedHost
 {
+    private static readonly string[] CorruptionReports = [" is damaged", nameof(CorruptLogException), nameof(MalformedException)];
+
     private readonly OperatorWorld _world;
     private readonly SimDisk _disk;
     private readonly SimTransport _wire;
@@ -45,6 +50,11 @@ internal sealed class OperatedHost
     public string[] Directories { get; }
 
     public SimLoops Loops { get; }
+
+    public SimDisk Disk => _disk;
+
+    /// <summary>Whether the test corrupts files, so that the node may report failed reads.</summary>
+    public bool HasCorruption { get; set; }
 
     public IPAddress Address => _wire.Address;
 
@@ -162,12 +172,14 @@ internal sealed class OperatedHost
             Node?.TrackReplicas();
             exit = Node?.Failure;
         }
-        catch (Exception e) when (e is StartupException or IOException)
+        catch (Exception e) when (e is StartupException or IOException or SimCrashException)
         {
             exit = e;
         }
 
-        var error = Node?.HandlerErrors.FirstOrDefault();
+        var error = Node?.HandlerErrors.FirstOrDefault(message =>
+            !HasCorruption || !Array.Exists(CorruptionReports, text => message.Contains(text, StringComparison.Ordinal))
+        );
         Invariant.NodeHealthy.Require(error is null, $"node {Id}: a handler failed: {error}");
         if (exit is not null)
         {
@@ -191,7 +203,7 @@ internal sealed class OperatedHost
         Node = null;
         _wire.ResetAll();
         Loops.Clear();
-        _disk.Restart(isPowerLoss: false);
+        _disk.Restart(isPowerLoss: _disk.HasCrashed);
         Check();
     }
 }

@@ -83,7 +83,7 @@ public sealed class LayeringTests
             "Partitions Raft Security",
             "Reading",
             "Journal LogManagement Replication StateMachines",
-            "Schemas ShareState Transactions",
+            "Repair Schemas ShareState Transactions",
             "Groups Mirroring Tiering",
             "Controller Schedules",
             "Shares",

@@ -23,10 +23,14 @@ internal readonly record struct FetchContext(
     Permissions? Permissions
 )
 {
+    /// <summary>Whether this is a broker's <see cref="Peers.RepairFetch"/>.</summary>
+    public bool IsRepair { get; init; }
+
     /// <summary>Returns whether an unchanged partition gets the same response in both contexts.</summary>
     public bool IsEquivalentTo(in FetchContext other) =>
         Limit == other.Limit
         && Follower == other.Follower
+        && IsRepair == other.IsRepair
         && ReadsFollowers == other.ReadsFollowers
         && Location == other.Location
         && Brokers == other.Brokers

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
@@ -68,6 +69,10 @@ internal sealed class FetchHandler(
             request.ExemptIfBroker();
             followers?.OnFetch(view.ReplicaId);
         }
+        else if (view.ReplicaId == RepairFetch.ReplicaId)
+        {
+            request.ExemptIfBroker();
+        }
 
         var work = _pool.Rent();
 
@@ -120,7 +125,8 @@ internal sealed class FetchHandler(
             readsFollowers && selectsPreferredReplica && view.RackId.Length > 0
                 ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name)
                 : null;
-        return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions);
+        var isRepair = view.ReplicaId == RepairFetch.ReplicaId && permissions?.IsAllowed(AclOperationCode.ClusterAction) != false;
+        return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions) { IsRepair = isRepair };
     }
 
     private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work, Permissions? permissions)

@@ -135,7 +135,7 @@ internal sealed class FetchPartitionReads
     /// </summary>
     public void Validate(Permissions permissions)
     {
-        var isAuthorizedFollower = IsFromReplica && permissions.Authorize(AclOperationCode.ClusterAction);
+        var isAuthorizedFollower = (IsFromReplica || _context.IsRepair) && permissions.Authorize(AclOperationCode.ClusterAction);
         for (var i = 0; i < Count && !isAuthorizedFollower; i++)
         {
             _requested[i].Authorize(permissions, mayRead: !IsFromReplica);
@@ -235,7 +235,7 @@ internal sealed class FetchPartitionReads
     /// Reads every partition from memory and the page cache, and leases the records until they are passed to the reply. Returns false and
     /// holds nothing if a partition is pending on the disk. A partition that is pending on remote storage does not delay the others.
     /// </summary>
-    public bool TryRead() => TryRead(null, _maxBytes);
+    public bool TryRead() => !_context.IsRepair && TryRead(null, _maxBytes);
 
     /// <summary>
     /// Reads every partition, blocking on the disk if necessary so that sending does not block. Must not run on an I/O loop.
@@ -263,7 +263,7 @@ internal sealed class FetchPartitionReads
         for (var i = 0; i < Count; i++)
         {
             // As in Kafka, the bytes of replication are not client traffic.
-            var bytes = IsFromReplica ? 0 : _reads[i].RecordBytes;
+            var bytes = IsFromReplica || _context.IsRepair ? 0 : _reads[i].RecordBytes;
             if ((bytes > 0 || traffic.CountsEmptyFetches) && _requested[i].Replica is { } replica)
             {
                 traffic.GetTopic(replica).RecordFetch(bytes, _reads[i].Error);
@@ -403,7 +403,10 @@ internal sealed class FetchPartitionReads
         else if (result.Error != ErrorCode.None)
         {
             // Clients retry a storage error without limit, which helps only if the cause is temporary or another broker takes over.
-            read.Error = result.Cause is CorruptLogException && !read.View.Generation.HasEnded ? ErrorCode.CorruptMessage : result.Error;
+            read.Error =
+                result.Cause is CorruptLogException && !read.View.Generation.HasEnded
+                    ? PartitionReader.GetCorruptionError(replica)
+                    : result.Error;
             read.View = null;
         }
         else if (result.Status == ReadStatus.PendingRemote && !IsFromReplica)

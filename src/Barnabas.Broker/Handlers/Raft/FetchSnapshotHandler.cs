@@ -47,6 +47,11 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
             if (chunk.ErrorCode == ErrorCode.None)
             {
                 Read(chunk, Math.Clamp(message.MaxBytes, 0, MaxChunkBytes));
+                if (chunk.Position == 0)
+                {
+                    // A node that receives a corrupt snapshot only starts again.
+                    quorum.Scrubber.Request();
+                }
             }
 
             var response = new FetchSnapshotResponse { Topics = [new() { Name = topic.Name, Partitions = [chunk] }] };

@@ -33,7 +33,7 @@ internal sealed record DataDirectoryOptions(
     /// <summary>Reads the topic IDs of many partitions concurrently. See <see cref="LogDirectory.Open"/>.</summary>
     public Action<int, Action<int>>? ForEach { get; init; }
 
-    /// <summary>Throws if this node cannot use the metadata in an existing directory. It must not change the directory.</summary>
+    /// <summary>Throws if this node cannot use the metadata in an existing, locked directory, which it then leaves unchanged.</summary>
     public Action<LogDirectory> ValidateMetadata { get; init; } = _ => { };
 }
 

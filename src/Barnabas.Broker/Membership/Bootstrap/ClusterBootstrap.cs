@@ -65,7 +65,7 @@ internal sealed class ClusterBootstrap(
 
     private bool IsStaticQuorum => others[0].Id is not null;
 
-    private bool AllWereEmpty => _empty.Count == _peers.Count + 1 && !expected.HasPartitions;
+    private bool AllWereEmpty => _empty.Count == _peers.Count + 1 && expected is { HasPartitions: false, Damage: null };
 
     private void Poll(Peer peer)
     {
@@ -261,6 +261,13 @@ internal sealed class ClusterBootstrap(
 
     private string DescribeWait(List<Peer> clusters, string unreachable)
     {
+        if (expected.Damage is not null)
+        {
+            return "this node replaces its damaged metadata once a majority of the controllers has the complete log without it. Start the "
+                + "other controllers, or restore the directory from a backup"
+                + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "");
+        }
+
         if (clusters.DistinctBy(peer => peer.Cluster).Count() > 1)
         {
             return "this node has no data yet, and the other controllers belong to different clusters: "

@@ -4,12 +4,14 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;
@@ -72,9 +74,35 @@ internal sealed class ClusterDiscovery(
             && (ReadIdentity(config, disk)?.NodeId ?? config.NodeId) == config.NodeId;
     }
 
+    /// <summary>Returns the damage of this node's metadata, if other nodes can replace it; otherwise null. Changes nothing.</summary>
+    public static string? FindDamage(BrokerConfig config, IDisk disk, long nowMs)
+    {
+        if (
+            !config.HasPeers
+            || !config.IsHealingEnabled
+            || ReadIdentity(disk, config.MetadataLogDir)?.NodeId != config.NodeId
+            || !HasMetadataLog(disk, config.MetadataLogDir)
+        )
+        {
+            return null;
+        }
+
+        using var dryRunDisk = new DryRunDisk(disk);
+        try
+        {
+            return MetadataLoader.FindDamage(new MetadataLocation(dryRunDisk, config.MetadataLogDir, new(), _ => { }), nowMs);
+        }
+        catch (IOException)
+        {
+            // The error is reported when the directory is opened.
+            return null;
+        }
+    }
+
     /// <summary>Polls the controllers without a timeout. <paramref name="found"/> runs on the control thread.</summary>
+    /// <remarks>With a <paramref name="damage"/>, it runs once the node can discard its metadata without endangering a commit.</remarks>
     /// <exception cref="IOException">The controller listener cannot be bound.</exception>
-    public void Start(IDisk disk, Action<DiscoveredCluster> found)
+    public void Start(IDisk disk, string? damage, Action<DiscoveredCluster> found)
     {
         var connections = new PeerConnectionPool(controllerTransport, _loop, randomness.Split(), $"{config.NodeId}")
         {
@@ -83,6 +111,12 @@ internal sealed class ClusterDiscovery(
         };
         void Report(string message) => log.Warn("storage", message);
         var others = QuorumServers.GetBootstrapPeers(config);
+        if (damage is not null && others.Count == 0 && config.HasController)
+        {
+            // A controller that was added later can be a voter too.
+            others = [.. config.Controllers.Select(address => ((int?)null, address))];
+        }
+
         var stored = ReadIdentity(config, disk)?.ClusterId;
         var expected = new ExpectedCluster(
             stored ?? config.NewClusterId,
@@ -91,6 +125,7 @@ internal sealed class ClusterDiscovery(
         {
             HasPartitions = stored is not null && config.LogDirs.Any(path => HasPartitions(disk, path)),
             KeepsDirectoryId = IsFormatted(disk, config.MetadataLogDir),
+            Damage = damage,
         };
         if (others.Count == 0)
         {
@@ -122,14 +157,11 @@ internal sealed class ClusterDiscovery(
             Report,
             cluster => StopServer(() => found(cluster))
         );
-        var server = _server = new NetworkServer(transport, [new Loop("join-network", threads.Control, clock)], config.Network.Limits);
-        var apis = new HandlerTable(ApiListeners.Controller)
-            .Add(new SaslHandshakeHandler())
-            .Add(new ApiVersionsHandler(() => FeatureView.Empty))
-            .Add(new SaslAuthenticateHandler())
-            .Add(new EmptyNodeHandler(config.NodeId, () => bootstrap.Empty));
-        server.Listen(listener.Name, listener.Bind, apis, paused: true, tls?.Find(listener)).Sasl = sasl?.Find(listener);
-        server.Resume();
+        if (damage is null)
+        {
+            ReportEmpty(listener, bootstrap);
+        }
+
         _loop.Post(new ActionTask(bootstrap.Start));
     }
 
@@ -166,6 +198,18 @@ internal sealed class ClusterDiscovery(
             // The error is reported when the directory is opened.
             return null;
         }
+    }
+
+    private void ReportEmpty(ListenerConfig listener, ClusterBootstrap bootstrap)
+    {
+        var server = _server = new NetworkServer(transport, [new Loop("join-network", threads.Control, clock)], config.Network.Limits);
+        var apis = new HandlerTable(ApiListeners.Controller)
+            .Add(new SaslHandshakeHandler())
+            .Add(new ApiVersionsHandler(() => FeatureView.Empty))
+            .Add(new SaslAuthenticateHandler())
+            .Add(new EmptyNodeHandler(config.NodeId, () => bootstrap.Empty));
+        server.Listen(listener.Name, listener.Bind, apis, paused: true, tls?.Find(listener)).Sasl = sasl?.Find(listener);
+        server.Resume();
     }
 
     private void StopServer(Action stopped)

@@ -16,6 +16,9 @@ internal sealed record ExpectedCluster(string? Id, bool IsRequired)
     /// </summary>
     public bool KeepsDirectoryId { get; init; }
 
+    /// <summary>The damage for which the node must discard its metadata, or null. Such a node never counts as empty.</summary>
+    public string? Damage { get; init; }
+
     /// <summary>Returns whether the node may join the cluster with this ID.</summary>
     public bool Allows(string clusterId) => !IsRequired || Id is null || Id == clusterId;
 }

@@ -22,6 +22,7 @@ internal sealed class SnapshotScheduler
     private bool _isBusy;
     private bool _isStopped;
     private bool _isPostponed;
+    private bool _replacesFiles;
 
     public SnapshotScheduler(QuorumContext context, MetadataExecutor executor, Loop background)
     {
@@ -42,7 +43,7 @@ internal sealed class SnapshotScheduler
             _bytesAtSnapshot = _context.Node.Replica.LastSnapshot.EndOffset > 0 ? bytes : 0;
         }
 
-        if (bytes - _bytesAtSnapshot >= Config.SnapshotAfterBytes)
+        if ((_replacesFiles && !_isPostponed) || bytes - _bytesAtSnapshot >= Config.SnapshotAfterBytes)
         {
             Begin();
         }
@@ -50,6 +51,13 @@ internal sealed class SnapshotScheduler
         {
             _context.Loop.Timers.Set(_timer, _context.Loop.DueIn(Config.SnapshotAfterMs));
         }
+    }
+
+    /// <summary>Writes a snapshot even if the metadata is unchanged, and then gives up the older snapshots and the log before it.</summary>
+    public void ReplaceFiles()
+    {
+        _replacesFiles = true;
+        Begin();
     }
 
     /// <summary>Starts no more snapshots. <paramref name="stopped"/> runs on the background loop after the write in progress.</summary>
@@ -64,11 +72,13 @@ internal sealed class SnapshotScheduler
     {
         var image = _context.Publisher.Image;
         var id = new SnapshotId(image.EndOffset, image.Epoch);
-        if (_isBusy || _isStopped || _context.HasFailed || image.EndOffset <= _context.Node.Replica.LastSnapshot.EndOffset)
+        var minEndOffset = Math.Max(1, _context.Node.Replica.LastSnapshot.EndOffset + (_replacesFiles ? 0 : 1));
+        if (_isBusy || _isStopped || _context.HasFailed || image.EndOffset < minEndOffset)
         {
             return;
         }
 
+        var replacesFiles = _replacesFiles;
         _isBusy = true;
         _context.Loop.Timers.Cancel(_timer);
         _bytesAtSnapshot = _context.Node.Replica.Log.CommittedBytes;
@@ -84,7 +94,7 @@ internal sealed class SnapshotScheduler
                     {
                         SnapshotWriter.Write(disk, directory, id, head, ImageRecords.FromImage(image));
                         var files = _context.Node.Replica.Snapshots.List();
-                        _executor.Post(() => OnWritten(id, files));
+                        _executor.Post(() => OnWritten(id, files, replacesFiles));
                     }
                     catch (ResourceExhaustedException e)
                     {
@@ -111,16 +121,17 @@ internal sealed class SnapshotScheduler
         }
     }
 
-    private void OnWritten(SnapshotId id, IReadOnlyList<SnapshotFile> files)
+    private void OnWritten(SnapshotId id, IReadOnlyList<SnapshotFile> files, bool replacesFiles)
     {
         _isPostponed = false;
+        _replacesFiles &= !replacesFiles;
         if (id.EndOffset > _context.Node.Replica.LastSnapshot.EndOffset)
         {
             // A newer snapshot may have been downloaded from the leader in the meantime.
             _context.Node.Replica.LastSnapshot = id;
         }
 
-        if (!_isStopped && !Clean(files))
+        if (!_isStopped && !Clean(files, replacesFiles))
         {
             OnCleaned();
         }
@@ -138,17 +149,19 @@ internal sealed class SnapshotScheduler
     // Deletes the oldest snapshots while the total size or their age exceeds the retention limit, and deletes the log before the oldest
     // remaining snapshot. The newest snapshot is always kept. Returns false if nothing is deleted. The next snapshot waits for the
     // deletion, so that its file list is accurate.
-    private bool Clean(IReadOnlyList<SnapshotFile> files)
+    private bool Clean(IReadOnlyList<SnapshotFile> files, bool keepsOnlyNewest)
     {
         var bytes = _context.Node.Replica.Log.SizeBytes + files.Sum(file => file.SizeBytes);
         var deleteCount = 0;
-        while (deleteCount < files.Count - 1 && (ExceedsRetentionBytes(bytes) || ExceedsRetentionTime(files[deleteCount])))
+        while (
+            deleteCount < files.Count - 1 && (keepsOnlyNewest || ExceedsRetentionBytes(bytes) || ExceedsRetentionTime(files[deleteCount]))
+        )
         {
             bytes -= files[deleteCount].SizeBytes;
             deleteCount++;
         }
 
-        if (deleteCount == 0 || _context.Node.Replica.Log.NeedsRewind)
+        if ((deleteCount == 0 && !keepsOnlyNewest) || _context.Node.Replica.Log.NeedsRewind)
         {
             return false;
         }

@@ -1,7 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
+using Barnabas.Log.Batches;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Broker.Raft.MetadataFetching;
@@ -9,7 +11,7 @@ namespace Barnabas.Broker.Raft.MetadataFetching;
 /// <summary>
 /// Serves Fetch requests for the metadata log as long polls. Owned by the metadata loop; any thread may submit a request.
 /// </summary>
-internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecutor executor, Loop reading, Action drain)
+internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecutor executor, Loop reading, Action drain, Action onUnreadable)
 {
     private readonly List<MetadataFetchCall> _waiting = [];
     private bool _hasReportedError;
@@ -109,7 +111,15 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
             var slice = log.Slice(offset, maxBytes, ReadLimit.LogEnd, minOneBatch: true);
 
             // A segment that was deleted in the meantime is now below the log start offset, which the next validation reports.
-            return slice.Bytes.IsEmpty ? (slice.IsStale ? ErrorCode.None : slice.ErrorCode, []) : (ErrorCode.None, Copy(slice.Bytes));
+            var bytes = slice.Bytes.IsEmpty ? [] : Copy(slice.Bytes);
+            var verifier = new BatchVerifier(0, log.LogEndOffset);
+            verifier.Append(bytes);
+            if (slice.ErrorCode == ErrorCode.CorruptMessage || verifier.ValidBytes < slice.Bytes.Length)
+            {
+                throw new CorruptLogException($"the batch at offset {Math.Max(offset, verifier.NextOffset)} is corrupt");
+            }
+
+            return (slice.IsStale ? ErrorCode.None : slice.ErrorCode, bytes);
         }
         catch (IOException e)
         {
@@ -119,6 +129,7 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
                 context.Dependencies.Report($"cannot read the metadata log from offset {offset} for other nodes: {e.Message}");
             }
 
+            onUnreadable();
             return (ErrorCode.KafkaStorageError, []);
         }
     }

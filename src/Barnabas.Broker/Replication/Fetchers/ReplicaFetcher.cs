@@ -463,6 +463,11 @@ internal sealed class ReplicaFetcher
         }
         else if (task.Error != ErrorCode.None)
         {
+            if (task.Error == ErrorCode.CorruptMessage)
+            {
+                ReportCorruption(followed);
+            }
+
             BackOff(followed);
         }
         else if (
@@ -479,6 +484,21 @@ internal sealed class ReplicaFetcher
             followed.ErrorCount = 0;
             ScheduleNextFetch(followed);
         }
+    }
+
+    // The leader has sent the batches from its page cache without reading them. This fetch makes it verify them.
+    private void ReportCorruption(FollowedPartition followed)
+    {
+        var (replica, offset) = (followed.Replica, followed.Requested.EndOffset);
+        if (followed.ErrorCount == 0)
+        {
+            _dependencies.Warn(
+                $"Cannot replicate {replica.Partition}: broker {_leaderId} has sent a corrupt batch from offset {offset} on"
+            );
+        }
+
+        var request = RepairFetch.Create(replica.TopicId, replica.Partition.Partition, offset, _dependencies.Config.MaxPartitionBytes);
+        _connection!.Send(new PeerCall<FetchResponse>(request, static (_, _) => { }), _dependencies.Config.SocketTimeoutMs);
     }
 
     private void RetrySoon(FollowTask task) => new LoopTimer(_shared.Loop, () => task.Replica.Shard.Loop.Post(task)).Set(ShortRetryMs);

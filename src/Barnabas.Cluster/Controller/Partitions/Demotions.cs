@@ -10,8 +10,8 @@ namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
 /// Moves leadership away from the log directories that brokers report as impaired, and takes their replicas out of the ISRs that can spare
-/// them. It also moves leadership away from one end of each <see cref="BrokenLinks">broken link</see>. The reports are not replicated;
-/// every heartbeat repeats them. Owned by the metadata loop.
+/// them. It also moves leadership away from damaged replicas, and from one end of each <see cref="BrokenLinks">broken link</see>. The
+/// reports are not replicated; every heartbeat repeats them. Owned by the metadata loop.
 /// </summary>
 internal sealed class Demotions
 {
@@ -21,12 +21,14 @@ internal sealed class Demotions
 
     private readonly Dictionary<int, Report> _reports = [];
     private readonly BrokenLinks _links = new();
+    private readonly Dictionary<int, HashSet<(Uuid TopicId, int Index)>> _damaged = [];
 
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear()
     {
         _reports.Clear();
         _links.Clear();
+        _damaged.Clear();
     }
 
     /// <summary>Stores the report of a heartbeat, and returns the directories whose replicas are kept out of ISRs.</summary>
@@ -38,6 +40,7 @@ internal sealed class Demotions
         }
 
         _links.Add(image, heartbeat.BrokerId, heartbeat.LostFollowers, IsDiskStalling);
+        _damaged[heartbeat.BrokerId] = [.. heartbeat.DamagedReplicas.Select(replica => (replica.TopicId, replica.PartitionIndex))];
         _reports.Remove(heartbeat.BrokerId, out var earlier);
         if (heartbeat.ImpairedLogDirs.Count == 0)
         {
@@ -74,18 +77,19 @@ internal sealed class Demotions
     public bool TryApply(MetadataImage image, LeaderElection election, int brokerId, bool hasResigned, Decision<MetadataRecord> decision)
     {
         var isComplete = true;
-        foreach (var topic in _reports.ContainsKey(brokerId) || _links.IsDemoted(brokerId) ? image.Topics.All : [])
+        var isAffected = _reports.ContainsKey(brokerId) || _links.IsDemoted(brokerId) || _damaged.GetValueOrDefault(brokerId)?.Count > 0;
+        foreach (var topic in isAffected ? image.Topics.All : [])
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
                 var partition = topic.Partitions[i];
                 var isSettled = !partition.IsRecovering && partition.Isr.Contains(partition.Leader);
-                if (!isSettled || !partition.Isr.Contains(brokerId) || !IsDemoted(image, topic, partition, brokerId))
+                if (!isSettled || !partition.Isr.Contains(brokerId) || !IsDemoted(image, topic, i, brokerId))
                 {
                     continue;
                 }
 
-                var successor = election.FindFirstAvailable(partition, FindHealthy(image, election, topic, partition, partition.Isr));
+                var successor = FindSuccessor(image, election, topic, i, brokerId);
                 var leader = partition.Leader == brokerId && successor >= 0 ? successor : partition.Leader;
                 var leaves = leader != brokerId && IsSpare(image, election, topic, partition, partition.Isr, brokerId);
                 if (leader != partition.Leader && !hasResigned)
@@ -104,8 +108,8 @@ internal sealed class Demotions
     }
 
     /// <summary>Returns whether a replica should not lead while a healthy one can.</summary>
-    public bool IsDemoted(MetadataImage image, TopicImage topic, PartitionImage partition, int brokerId) =>
-        _links.IsDemoted(brokerId) || FindCause(image, topic, partition, brokerId) != Impairment.None;
+    public bool IsDemoted(MetadataImage image, TopicImage topic, int index, int brokerId) =>
+        IsImpaired(image, topic, index, brokerId) || IsDamaged(topic, index, brokerId);
 
     /// <summary>Returns whether a replica should stay outside an ISR, which has enough healthy members without it.</summary>
     public bool IsSpare(
@@ -119,6 +123,21 @@ internal sealed class Demotions
         FindCause(image, topic, partition, brokerId) != Impairment.None
         && FindHealthy(image, election, topic, partition, isr).Length
             >= ReplicaState.GetSafeIsrSize(election.GetMinIsr(topic.Name, _reports[brokerId].MinInsyncReplicas));
+
+    private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
+        _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;
+
+    private bool IsDamaged(TopicImage topic, int index, int brokerId) =>
+        _damaged.TryGetValue(brokerId, out var replicas) && replicas.Contains((topic.Id, index));
+
+    // A damaged replica serves more than an impaired one, but no more than another damaged one.
+    private int FindSuccessor(MetadataImage image, LeaderElection election, TopicImage topic, int index, int brokerId)
+    {
+        var partition = topic.Partitions[index];
+        var healthy = FindHealthy(image, election, topic, partition, partition.Isr);
+        var intact = healthy.RemoveAll(id => IsDamaged(topic, index, id));
+        return election.FindFirstAvailable(partition, intact.IsEmpty && IsImpaired(image, topic, index, brokerId) ? healthy : intact);
+    }
 
     private bool IsDiskStalling(int brokerId) => _reports.TryGetValue(brokerId, out var report) && report.IsStalling;
 

@@ -54,7 +54,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     {
         var partition = topic.Partitions[index];
         var preferred = partition.Replicas[0];
-        if (!partition.Isr.Contains(preferred) || !CanLead(partition, preferred) || demotions.IsDemoted(image, topic, partition, preferred))
+        if (!partition.Isr.Contains(preferred) || !CanLead(partition, preferred) || demotions.IsDemoted(image, topic, index, preferred))
         {
             return false;
         }

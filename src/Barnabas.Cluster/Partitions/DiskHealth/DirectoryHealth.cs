@@ -31,6 +31,9 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// </summary>
     internal Action<Replica>? ReplicaFailed { get; set; }
 
+    /// <summary>Receives the calls of <see cref="Replica.Suspect"/>. Set once, before the first replica is created.</summary>
+    internal Action<Replica, long>? Suspected { get; set; }
+
     /// <summary>
     /// The error for which the checkpoints still name a removed log, or null. Meanwhile, no log is created, because one with that name
     /// would inherit the offsets after a crash. Thread-safe.

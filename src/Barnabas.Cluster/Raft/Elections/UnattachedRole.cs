@@ -16,7 +16,7 @@ internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRol
         }
 
         // A sole voter does not need to wait for other nodes.
-        if (Node.IsVoter && Node.Voters.Majority == 1)
+        if (Node.IsVoter && Node.MayLead && Node.Voters.Majority == 1)
         {
             Node.TransitionTo(new CandidateRole(Node), nowMs);
             return;

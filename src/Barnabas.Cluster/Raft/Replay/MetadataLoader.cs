@@ -25,20 +25,30 @@ public sealed record LoadedMetadata(MetadataReplica Replica, VoterHistory Quorum
 /// <summary>Loads the latest complete snapshot in a directory, then the log after it. Stateless; blocks.</summary>
 public static class MetadataLoader
 {
+    /// <summary>Returns the damage that keeps <see cref="Load"/> from succeeding, or null. Pass a disk that discards changes.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public static string? FindDamage(MetadataLocation location, long nowMs)
+    {
+        try
+        {
+            Open(location, nowMs).Log.Abandon();
+            return null;
+        }
+        catch (DamagedMetadataException e)
+        {
+            return e.Problem;
+        }
+    }
+
     /// <summary>Loads the metadata without publishing it.</summary>
     /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     /// <exception cref="MalformedException">A file has unsupported contents.</exception>
     public static LoadedMetadata Load(MetadataLocation location, MetadataPublisher publisher, long nowMs)
     {
         var directory = Path.Join(location.LogDirectory, MetadataLog.DirectoryName);
-        location.Disk.CreateDirectory(directory);
         var files = new SnapshotFiles(location.Disk, directory);
-        files.RemoveParts();
-        var snapshots = files.List();
-        var complete = snapshots.LastOrDefault(snapshot => files.IsComplete(snapshot.Id));
+        var (log, snapshots, complete) = Open(location, nowMs);
         var last = complete?.Id ?? default;
-        var covered = snapshots.Count > 0 ? snapshots[^1].Id.EndOffset : 0;
-        var log = MetadataLog.Open(location.Disk, directory, location.Log, last, covered, nowMs);
         if (location.IsOnlyCopy && log.EndOffset == 0 && last.EndOffset == 0)
         {
             CheckNotLost(location, log);
@@ -68,6 +78,26 @@ public static class MetadataLoader
 
         reading.Read(log, last.EndOffset, sharedImageEnd: log.EndOffset);
         return new LoadedMetadata(new MetadataReplica(log, files, images) { LastSnapshot = last }, quorum, reading.Bootstrap);
+    }
+
+    private static (MetadataLog Log, IReadOnlyList<SnapshotFile> Snapshots, SnapshotFile? Complete) Open(
+        MetadataLocation location,
+        long nowMs
+    )
+    {
+        if (new DamagedMetadata(location.Disk, location.LogDirectory).FindInterrupted() is { } problem)
+        {
+            throw new DamagedMetadataException(problem);
+        }
+
+        var directory = Path.Join(location.LogDirectory, MetadataLog.DirectoryName);
+        location.Disk.CreateDirectory(directory);
+        var files = new SnapshotFiles(location.Disk, directory);
+        files.RemoveParts();
+        var snapshots = files.List();
+        var complete = snapshots.LastOrDefault(snapshot => files.IsComplete(snapshot.Id));
+        var covered = snapshots.Count > 0 ? snapshots[^1].Id.EndOffset : 0;
+        return (MetadataLog.Open(location.Disk, directory, location.Log, complete?.Id ?? default, covered, nowMs), snapshots, complete);
     }
 
     // Without the metadata, every partition would be treated as stray.

@@ -174,6 +174,10 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         {
             leader.Replica.ReadFailed(diskError);
         }
+        else
+        {
+            leader.Replica.Suspect(-1);
+        }
 
         if (leader.Replica.View.LogStartOffset == _logStartOffset)
         {

@@ -58,6 +58,15 @@ internal sealed class RemoteReader(TieredReplica owner) : IRemoteReader
     }
 
     /// <inheritdoc/>
+    public ReadResult? ReadCopy(LogView view, in ReadRange range, out LogSlice slice)
+    {
+        slice = LogSlice.Empty(range.Offset);
+        return owner.GetRanges(view) is { } ranges && ranges.Between(range.Offset, range.Offset + 1) is [var remote]
+            ? ReadSegment(view, ranges, remote, range, ref slice)
+            : null;
+    }
+
+    /// <inheritdoc/>
     public ReadResult FindByTimestamp(LogView view, long timestampMs, out TimestampedOffset? found)
     {
         found = null;

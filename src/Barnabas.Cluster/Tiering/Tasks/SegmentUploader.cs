@@ -64,6 +64,11 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
             Abandon();
         }
 
+        if (error is CorruptLogException)
+        {
+            owner.Replica.Suspect(-1);
+        }
+
         Tier.Count(owner.Partition, TierOperation.Copy, 0, error);
         base.OnFailed(error);
     }

@@ -93,7 +93,7 @@ public sealed class ColdFetchTests
             fixture.Append(LogFixture.Batch(1, new BatchOptions(), fill: fill));
             var view = fixture.Log.View;
             var slice = view.Slice(1, 1000, ReadLimit.LogEnd, minOneBatch: true);
-            var block = Assert.Single(reads.Read(slice.Bytes, SliceOrigin.From(view, slice))!);
+            var block = Assert.Single(reads.Read(slice.Bytes, SliceOrigin.From(view, slice), new(0, long.MaxValue))!);
             var last = block.InMemory[^2]; // The header count follows the value.
             block.Release();
             slice.Bytes.Release();

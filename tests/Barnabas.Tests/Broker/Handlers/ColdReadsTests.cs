@@ -199,7 +199,7 @@ public sealed class ColdReadsTests : IDisposable
     public void Reads_use_the_page_cache_while_all_blocks_are_in_use()
     {
         var file = new ColdFile(bytes: 100 * MiB);
-        var held = _reads.Read(file.Slice(0, (MinBlocks - 1) * MiB), file.Origin)!;
+        var held = _reads.Read(file.Slice(0, (MinBlocks - 1) * MiB), file.Origin, new(0, 0))!;
         _host.Pump();
         Assert.False(Fetch(file, 50 * MiB, 2 * MiB));
         Assert.Equal((2 * MiB, 2 * MiB), (file.PrefetchedBytes, file.CachedBytes - 61));
@@ -228,7 +228,7 @@ public sealed class ColdReadsTests : IDisposable
     public void Idle_blocks_are_freed_but_referenced_ones_are_kept()
     {
         var file = new ColdFile(bytes: 10 * MiB);
-        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin)!);
+        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin, new(0, 0))!);
         _host.Pump();
         Assert.Equal((2, 1), _reads.Blocks.Count);
         _host.Advance(ColdBlockCache.IdleMs + 100);
@@ -243,7 +243,7 @@ public sealed class ColdReadsTests : IDisposable
     public void Closing_frees_each_block_when_it_is_released()
     {
         var file = new ColdFile(bytes: 10 * MiB);
-        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin)!);
+        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin, new(0, 0))!);
         _host.Pump();
         _reads.Blocks.Close();
         Assert.Equal((1, 1), _reads.Blocks.Count);
@@ -299,7 +299,7 @@ public sealed class ColdReadsTests : IDisposable
     /// <summary>Reads a slice, checks its bytes and releases them. Returns whether the read bypassed the page cache.</summary>
     private bool Fetch(ColdFile file, int position, int length)
     {
-        if (_reads.Read(file.Slice(position, length), file.Origin) is not { } blocks)
+        if (_reads.Read(file.Slice(position, length), file.Origin, new(0, 0)) is not { } blocks)
         {
             return false;
         }

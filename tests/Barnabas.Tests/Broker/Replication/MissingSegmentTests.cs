@@ -31,6 +31,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
 
     private string Address => $"127.0.0.1:{_controller.Port}";
 
+    private bool HasNoSpace => _leader.Log.Contains("has no space", StringComparison.Ordinal);
+
     public async ValueTask DisposeAsync()
     {
         foreach (var node in _nodes)
@@ -52,12 +54,12 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         var problems = new DataCheck(_leader.Data).Run(default).ToList();
         await _leader.Start();
         AssertReplicas(All);
-        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+        Assert.Equal(policy == "compact" ? 1 : 0, Directory.GetDirectories(_leader.Data, "*-stray").Length);
         Assert.Contains(problems, problem => problem.Description.Contains($"to {segment + 1} are missing", StringComparison.Ordinal));
     }
 
     [Theory, InlineData(0, 0, false), InlineData(4, 0, false), InlineData(4, 75, true)]
-    public async Task Last_leader_neither_skips_its_gap_nor_leads_once_a_peer_is_back(int segment, int keptPercent, bool hasCrashed)
+    public async Task Last_leader_does_not_skip_its_gap_and_is_repaired_once_a_peer_is_back(int segment, int keptPercent, bool hasCrashed)
     {
         await StartAsync(minIsr: hasCrashed ? 1 : 2);
         await StopBothAsync();
@@ -74,7 +76,6 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await _leader.Stop();
         await _leader.Start();
         await _follower.Start();
-        Polling.Until(() => Partition.Leader == 2);
         AssertReplicas(All);
     }
 
@@ -116,7 +117,6 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Damage(_leader, 0);
         Damage(_leader, 2);
         await StartBothAsync();
-        Polling.Until(() => Partition.Leader == 2);
         AssertReplicas("2 3 4 5 6 7 8");
     }
 
@@ -178,7 +178,6 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Damage(_leader, segment);
         DeleteMarkers(_leader);
         await StartBothAsync();
-        Polling.Until(() => Partition.Leader == 2);
         AssertReplicas(All);
     }
 
@@ -223,10 +222,10 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Theory, InlineData(6, 6, 2), InlineData(2, 4, 4)]
-    public async Task Replicas_with_different_gaps_keep_their_records(int leaderFirst, int leaderLast, int followerSegment)
+    public async Task Compacted_replicas_with_different_gaps_keep_their_records(int leaderFirst, int leaderLast, int followerSegment)
     {
         const string Report = "no replica is complete";
-        await StartAsync();
+        await StartAsync("compact");
         await StopBothAsync();
         var segment = GetFiles(_follower, $"{followerSegment:D20}.log").Single();
         var bytes = File.ReadAllBytes(segment);
@@ -250,8 +249,9 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task Operator_resolves_different_gaps(bool trims)
+    public async Task Operator_resolves_different_gaps_if_healing_is_disabled(bool trims)
     {
+        _settings = ["barnabas.healing.enable=false"];
         await StartAsync();
         await StopBothAsync();
         Damage(_leader, 6);
@@ -311,9 +311,9 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     [Fact]
     public async Task New_copies_together_stay_above_the_disk_reserve()
     {
-        await StartAsync();
+        await StartAsync("compact");
         _topic = "u";
-        CreateTopic("delete", minIsr: 2);
+        CreateTopic("compact", minIsr: 2);
         await ProduceAsync();
         await _leader.Stop();
         Damage(_leader, 0);
@@ -324,7 +324,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         var spareBytes = 6000;
         LimitSpace(() => spareBytes - (4200 * CountStrays()));
         await _leader.Start();
-        Polling.Until(() => CountStrays() >= (_leader.Log.Contains("has no space", StringComparison.Ordinal) ? 1 : 2));
+        Polling.Until(() => CountStrays() >= (HasNoSpace ? 1 : 2));
         Assert.Equal(1, CountStrays());
 
         // The first copy may have reached the reserve, after which the directory needs much more free space to accept writes again.
@@ -337,7 +337,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task New_copy_needs_no_space_for_missing_records_that_the_leader_has_deleted()
+    public async Task Repair_needs_no_space_for_missing_records_that_the_leader_has_deleted()
     {
         await StartAsync(minIsr: 1);
         await _leader.Stop();
@@ -346,11 +346,23 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
         await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("t", 0)] = 4 });
 
-        // The five remaining records need about 2,400 bytes, and all nine would need 4,200.
-        LimitSpace(() => 3000);
+        // The two missing records that remain need about 950 bytes, and all six would need 2,800.
+        LimitSpace(() => 1500);
         await _leader.Start();
-        Polling.Until(() => Partition.Isr.Length == 2 || _leader.Log.Contains("has no space", StringComparison.Ordinal));
-        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+        Polling.Until(() => _leader.Log.Contains("t-0 is repaired", StringComparison.Ordinal) || HasNoSpace);
+        Assert.False(HasNoSpace);
+    }
+
+    [Fact]
+    public async Task Segments_that_were_deleted_to_free_space_are_restored_only_if_all_fit()
+    {
+        await StartAsync(minIsr: 1);
+        await _leader.Stop();
+        Array.ForEach([0, 2, 4], segment => Damage(_leader, segment));
+        LimitSpace(() => 1500);
+        await _leader.Start();
+        Polling.Until(() => _leader.Log.Contains("t-0 is repaired", StringComparison.Ordinal) || HasNoSpace);
+        Assert.Equal(2, GetFiles(_leader, "*.log").Length);
     }
 
     [Fact]
@@ -359,7 +371,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await StartAsync(minIsr: 1);
         await StopBothAsync();
         Damage(_leader, 4);
-        LimitSpace(() => 1000);
+        LimitSpace(() => 500);
         await StartBothAsync();
         Polling.Until(() => Partition.Leader == 2);
 
@@ -375,8 +387,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Polling.Until(() => Partition.Leader == 2);
     }
 
-    [Theory, InlineData(0, 0), InlineData(4, 1)]
-    public async Task Follower_rejoins_if_its_missing_records_are_only_in_tiered_storage(int segment, int strayCount)
+    [Theory, InlineData(0), InlineData(4)]
+    public async Task Follower_rejoins_if_its_missing_records_are_only_in_tiered_storage(int segment)
     {
         await StartTieredAsync();
         await _leader.Stop();
@@ -387,7 +399,24 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await _leader.Start();
         Polling.Until(() => Partition.Isr.Length == 2);
         Assert.Equal(0, _leader.Replicas.Find("t", 0)!.View.LogStartOffset);
-        Assert.Equal(strayCount, Directory.GetDirectories(_leader.Data, "*-stray").Length);
+        Assert.Empty(Directory.GetDirectories(_leader.Data, "*-stray"));
+    }
+
+    [Fact]
+    public async Task Corrupt_segment_is_repaired_from_tiered_storage_while_no_peer_runs()
+    {
+        await StartTieredAsync();
+        await StopBothAsync();
+        var path = GetFiles(_leader, $"{2:D20}.log").Single();
+        var original = File.ReadAllBytes(path);
+        File.WriteAllBytes(path, [.. original[..100], (byte)~original[100], .. original[101..]]);
+        await _leader.Start();
+        using var client = _leader.Connect();
+        Polling.Until(() =>
+            client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 2)), 12).Responses[0].Partitions[0].Records?.Length > 0
+        );
+        Polling.Until(() => _leader.Log.Contains("t-0 is repaired", StringComparison.Ordinal));
+        Assert.Equal(original, File.ReadAllBytes(path));
     }
 
     private static void SimulateCrash(TestNode node) =>
@@ -445,7 +474,10 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         Polling.Until(() => Partition.Isr.Length == 2);
         foreach (var node in (TestNode[])[_leader, _follower])
         {
-            Polling.Until(() => node.Replicas.Find("t", 0)?.View.LogEndOffset == 9);
+            Polling.Until(() => node.Replicas.Find("t", 0) is { IsIncomplete: false, View.LogEndOffset: 9 });
+            Polling.Until(() =>
+                !node.Running.Core.Broker!.Repair.Damage.Any() && GetFiles(node, "*.cleaned").Length + GetFiles(node, "*.swap").Length == 0
+            );
             var values = GetFiles(node, "*.log").SelectMany(file => PartitionServer.Values(File.ReadAllBytes(file)));
             Assert.Equal(expected, string.Join(' ', values.Select(value => value.Trim())));
             Assert.Equal(expected[0] - '0', node.Replicas.Find("t", 0)!.View.LogStartOffset);

@@ -1,0 +1,48 @@
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Repair;
+
+namespace Barnabas.Cluster.Repair;
+
+/// <summary>The state of a repair after its latest attempt.</summary>
+public enum RepairState
+{
+    /// <summary>The damaged segments are being replaced.</summary>
+    Repairing,
+
+    /// <summary>The replica copies the leader's whole log.</summary>
+    Copying,
+
+    /// <summary>No reachable replica, and no tiered copy, is intact.</summary>
+    NoIntactCopy,
+
+    /// <summary>The replica must leave the ISR for a new copy, but the ISR cannot spare it.</summary>
+    IsrTooSmall,
+
+    /// <summary>The disk has no space for the replacement above its reserve.</summary>
+    NoSpace,
+
+    /// <summary><c>barnabas.healing.enable</c> is false.</summary>
+    Disabled,
+}
+
+/// <summary>A damaged replica. Immutable.</summary>
+/// <param name="Replica">The replica.</param>
+/// <param name="First">Its first damaged range.</param>
+/// <param name="State">The state of its repair.</param>
+public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairState State)
+{
+    /// <summary>What the operator must do, or null if the repair needs no help.</summary>
+    public string? Advice =>
+        State switch
+        {
+            RepairState.NoIntactCopy =>
+                "No reachable replica is intact, so the files stay unchanged. Start all replicas. Otherwise, restore "
+                    + "the segment from a backup, or give up those records with 'barnabas topic trim'",
+            RepairState.IsrTooSmall =>
+                "The replica must leave the ISR to copy the log, and waits until the ISR can spare it. Start all replicas",
+            RepairState.NoSpace =>
+                "The disk has no space for the repair. Free some space, or delete old records with 'barnabas topic trim'",
+            RepairState.Disabled => "Set barnabas.healing.enable=true to repair it",
+            _ => null,
+        };
+}

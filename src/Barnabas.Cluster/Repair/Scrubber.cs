@@ -1,0 +1,202 @@
+using System.Buffers;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Log;
+using Barnabas.Log.Directories;
+using Barnabas.Log.Repair;
+
+namespace Barnabas.Cluster.Repair;
+
+/// <summary>
+/// Finds the corruption in one log directory. It reads all replicated logs slowly, after a start and then daily, and reads immediately
+/// where a reader has failed. Owned by the loop of its <see cref="DirectoryRepair"/>.
+/// </summary>
+internal sealed class Scrubber
+{
+    private const int StepBytes = 256 << 10,
+        MinChargedBytes = 16 << 10,
+        IdleFactor = 20;
+    private const long InitialDelayMs = 10_000,
+        PassIntervalMs = 86_400_000,
+        StoreIntervalUs = 60_000_000,
+        PauseUs = 5_000_000;
+
+    private readonly ReplicaDirectory _directory;
+    private readonly Loop _loop;
+    private readonly ProcedureSteps _steps;
+    private readonly RepairDependencies _dependencies;
+    private readonly DirectoryRepair _owner;
+    private readonly ScrubFile _file;
+    private readonly RepeatedProcedure _passes,
+        _inspections;
+    private readonly Queue<(Replica Replica, long Offset)> _suspects = new();
+    private readonly HashSet<Replica> _inspected = [];
+    private PartitionOffset? _next;
+    private long _storedUs;
+    private bool _isLoaded;
+
+    public Scrubber(ReplicaDirectory directory, Loop loop, ProcedureSteps steps, RepairDependencies dependencies, DirectoryRepair owner)
+    {
+        (_directory, _loop, _steps, _dependencies, _owner) = (directory, loop, steps, dependencies, owner);
+        _file = new ScrubFile(dependencies.Disk, directory.Files.Path);
+        _passes = new RepeatedProcedure(loop, RunPassAsync);
+        _inspections = new RepeatedProcedure(loop, InspectAsync);
+    }
+
+    /// <summary>Schedules the first pass.</summary>
+    public void Start() => _passes.Request();
+
+    public void Stop()
+    {
+        _passes.Stop();
+        _inspections.Stop();
+    }
+
+    /// <summary>Checks the segments around an offset, or the whole log for -1, unless a check of this replica is pending or recent.</summary>
+    public void Inspect(Replica replica, long offset)
+    {
+        if (_inspected.Add(replica))
+        {
+            _suspects.Enqueue((replica, offset));
+            _inspections.Request();
+        }
+    }
+
+    /// <summary>Stores the position and the known corruption. A failure costs only repeated work.</summary>
+    public void Store()
+    {
+        _storedUs = _loop.NowUs;
+        var corrupt =
+            from damage in _owner.Damage
+            where !damage.First.IsMissing
+            select new PartitionOffset(damage.Replica.Partition, damage.First.FirstOffset);
+        UseFile(() => _file.Store(_next, corrupt), _isLoaded);
+    }
+
+    private static int Compare(TopicPartition left, TopicPartition right) =>
+        string.CompareOrdinal(left.Topic, right.Topic) is var order and not 0 ? order : left.Partition.CompareTo(right.Partition);
+
+    private async Procedure<long?> RunPassAsync()
+    {
+        if (!_isLoaded)
+        {
+            await _steps.DelayAsync(InitialDelayMs * 1000);
+            UseFile(Load, true);
+            _isLoaded = true;
+        }
+
+        var (beganUs, start) = (_loop.NowUs, _next);
+        var replicas = ListReplicas().Where(each => each.State.ReplicaCount > 1).ToList();
+        replicas.Sort((left, right) => Compare(left.Partition, right.Partition));
+        _storedUs = beganUs;
+        foreach (var replica in replicas.Where(each => start is null || Compare(each.Partition, start.Value.Partition) >= 0))
+        {
+            await CheckAsync(replica, replica.Partition == start?.Partition ? start.Value.Offset : 0, int.MaxValue, isPaced: true);
+        }
+
+        _next = null;
+        Store();
+        return Math.Max(0, PassIntervalMs - ((_loop.NowUs - beganUs) / 1000));
+    }
+
+    private void Load()
+    {
+        (_next, var corrupt) = _file.Load();
+        var offsets = corrupt.DistinctBy(each => each.Partition).ToDictionary(each => each.Partition, each => each.Offset);
+        foreach (var replica in ListReplicas().Where(each => offsets.ContainsKey(each.Partition)))
+        {
+            Inspect(replica, offsets[replica.Partition]);
+        }
+    }
+
+    private IReadOnlyList<Replica> ListReplicas() => _dependencies.Replicas.Table.Snapshot(_directory.Health);
+
+    private async Procedure<long?> InspectAsync()
+    {
+        while (_suspects.TryDequeue(out var suspect))
+        {
+            // A read that starts in a gap continues in the next segment.
+            var beganUs = _loop.NowUs;
+            await CheckAsync(suspect.Replica, Math.Max(0, suspect.Offset), suspect.Offset < 0 ? int.MaxValue : 2, isPaced: false);
+
+            // A reader can keep failing for a reason that is no corruption.
+            new LoopTimer(_loop, () => _inspected.Remove(suspect.Replica)).Set(1000 + (IdleFactor * (_loop.NowUs - beganUs) / 1000));
+        }
+
+        return null;
+    }
+
+    private async Procedure CheckAsync(Replica replica, long offset, int maxSegments, bool isPaced)
+    {
+        var endOffset = replica.View.LogEndOffset;
+        for (var count = 0; count < maxSegments && offset < Math.Min(endOffset, replica.View.LogEndOffset) && !replica.HasEnded; count++)
+        {
+            _next = isPaced ? new PartitionOffset(replica.Partition, offset) : _next;
+            var check = new SegmentCheck(replica.View, Math.Max(offset, replica.View.LocalLogStartOffset));
+            for (var bytes = 0; !check.IsDone && !replica.HasEnded; bytes = Step(replica, check))
+            {
+                await (isPaced ? PaceAsync(bytes) : _steps.YieldAsync());
+            }
+
+            offset = Math.Max(offset + 1, check.EndOffset);
+        }
+    }
+
+    private async Procedure PaceAsync(int bytes)
+    {
+        while (_dependencies.GetScrubRate() == 0 || _directory.Health.Demotion != Impairment.None)
+        {
+            await _steps.DelayAsync(PauseUs);
+        }
+
+        await _steps.DelayAsync(Math.Max(bytes, MinChargedBytes) * 1_000_000L / Math.Max(1, _dependencies.GetScrubRate()));
+        if (_loop.NowUs - _storedUs >= StoreIntervalUs)
+        {
+            Store();
+        }
+    }
+
+    private int Step(Replica replica, SegmentCheck check)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(StepBytes);
+        var bytes = StepBytes;
+        try
+        {
+            bytes = check.Step(buffer.AsSpan(0, StepBytes));
+        }
+        catch (IOException e)
+        {
+            // An unreadable sector must not take the directory offline, because every start would read it again.
+            check.GiveUp(marksRest: e is not ResourceExhaustedException && replica is { State.ReplicaCount: > 1, Failure: null });
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+
+        if (check.IsCorrupt)
+        {
+            _owner.Add(replica);
+        }
+
+        return bytes;
+    }
+
+    private void UseFile(Action action, bool isNeeded)
+    {
+        try
+        {
+            if (isNeeded && _directory.IsOnline)
+            {
+                action();
+            }
+        }
+        catch (IOException)
+        {
+            // The writes of the logs show whether the disk has failed.
+        }
+    }
+}

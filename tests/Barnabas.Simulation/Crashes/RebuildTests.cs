@@ -1,0 +1,290 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
+using Barnabas.Log;
+using Barnabas.Log.Recovery;
+using Barnabas.Log.Repair;
+using Barnabas.Protocol.Records;
+using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Healing;
+using Barnabas.Simulation.Seams;
+
+namespace Barnabas.Simulation.Crashes;
+
+/// <summary>
+/// Repairs a log with interleaved transactions from an intact copy. Each segment has ten batches, and the last has the offsets from 50 on.
+/// </summary>
+public sealed class RebuildTests
+{
+    private const long NowMs = 1_000_000;
+    private const int Batches = 55;
+    private static readonly LogConfig Config = LogConfig.Default with { IndexIntervalBytes = 100, RetentionMs = -1 };
+
+    private readonly SimDisk _disk = new(new SimClock(), new Randomness(1));
+
+    public static TheoryData<string> Damages => ["flip", "first", "shorten", "delete", "oldest", "several", "unmarked"];
+
+    private SegmentFiles Files => new(_disk, "/damaged/t-0");
+
+    [Theory, MemberData(nameof(Damages))]
+    public void Power_failure_at_any_step_leaves_the_damage_known_or_repaired(string damage)
+    {
+        var source = Create("/source");
+        for (var (operations, hasCrashed) = (1, true); hasCrashed; operations++)
+        {
+            Create("/damaged").Close();
+            Damage(damage);
+            var log = Open("/damaged", isClean: true);
+            _disk.CrashAtOperation = _disk.Operations + operations;
+            try
+            {
+                hasCrashed = false;
+                Assert.True(TryRepair(log, source));
+                AssertEqual(source, log);
+            }
+            catch (SimCrashException)
+            {
+                hasCrashed = true;
+            }
+
+            _disk.Restart(isPowerLoss: true);
+            (source, log) = (Open("/source", isClean: false), Open("/damaged", isClean: false));
+            Assert.True(hasCrashed || DamagedRange.List(log.View).Count == 0);
+            Assert.True(TryRepair(log, source));
+            AssertEqual(source, log);
+            Assert.Equal(new SegmentFiles(_disk, "/source/t-0").Bytes, Files.Bytes);
+        }
+    }
+
+    [Fact]
+    public void Batches_of_another_leader_epoch_are_rejected()
+    {
+        Create("/damaged").Close();
+        Damage("flip");
+        var damaged = Files.Bytes;
+        Assert.False(TryRepair(Open("/damaged", isClean: true), Create("/source", epoch: 1)));
+        Assert.Equal(damaged, Files.Bytes);
+        Assert.Empty(Files.List(".cleaned"));
+    }
+
+    [Theory, InlineData("flip"), InlineData("delete"), InlineData("unmarked")]
+    public void Source_that_lacks_a_batch_is_rejected(string damage)
+    {
+        Create("/damaged").Close();
+        Damage(damage);
+        Assert.False(TryRepair(Open("/damaged", isClean: true), Create("/source", omitted: 23)));
+    }
+
+    [Theory, InlineData("flip", 25), InlineData("delete", 25), InlineData("delete", 29)]
+    public void Gap_that_both_logs_have_is_kept(string damage, int omitted)
+    {
+        Create("/damaged", omitted: omitted).Close();
+        Damage(damage);
+        var (log, source) = (Open("/damaged", isClean: true), Create("/source", omitted: omitted));
+        Assert.True(TryRepair(log, source));
+        Assert.Equal(new SegmentFiles(_disk, "/source/t-0").Bytes, Files.Bytes);
+    }
+
+    [Fact]
+    public void Older_view_does_not_skip_restored_records()
+    {
+        Create("/damaged").Close();
+        Damage("delete");
+        var log = Open("/damaged", isClean: true);
+        var older = log.View;
+        Assert.True(TryRepair(log, Create("/source")));
+        Assert.Equal(ErrorCode.KafkaStorageError, older.Slice(22, 1000, ReadLimit.HighWatermark, minOneBatch: true).ErrorCode);
+    }
+
+    [Fact]
+    public void Producer_state_that_was_derived_from_damage_needs_a_new_copy()
+    {
+        // The replay of the last segment misses the marker that ends a transaction.
+        Create("/damaged").Close();
+        Files.Flip(53);
+        Assert.False(TryRepair(Open("/damaged", isClean: false), Create("/source")));
+    }
+
+    [Fact]
+    public void Segment_is_restored_from_the_log_start_offset_on()
+    {
+        Create("/damaged").Close();
+        Damage("flip");
+        var (log, source) = (Open("/damaged", isClean: true), Create("/source"));
+        Assert.All([log, source], each => Assert.Equal(ErrorCode.None, each.AdvanceLogStart(22)));
+        Assert.True(TryRepair(log, source));
+        Assert.Equal(Read(source, 22), Read(log, 22));
+    }
+
+    private static bool TryRepair(PartitionLog log, PartitionLog source)
+    {
+        for (var offset = 0L; offset < log.LogEndOffset; )
+        {
+            var check = new SegmentCheck(log.View, offset);
+            while (!check.IsDone)
+            {
+                check.Step(new byte[77]);
+            }
+
+            offset = check.EndOffset;
+        }
+
+        while (DamagedRange.List(log.View) is [var damage, ..])
+        {
+            Flush(log);
+            using var rebuild = log.Repair.Begin(damage, NowMs);
+            while (rebuild is { IsComplete: false })
+            {
+                if (
+                    rebuild.Append(Read(log, rebuild.NextOffset)) + rebuild.Append(Read(source, rebuild.NextOffset)) == 0
+                    && !rebuild.IsComplete
+                )
+                {
+                    return false;
+                }
+            }
+
+            if (rebuild?.TryFinish() == false)
+            {
+                return false;
+            }
+
+            (rebuild is null ? null : log.Repair.Install(rebuild))?.Run();
+        }
+
+        return true;
+    }
+
+    private static byte[] Read(PartitionLog log, long offset)
+    {
+        var slice = log.View.Slice(offset, 300, ReadLimit.HighWatermark, minOneBatch: true).Bytes;
+        var bytes = new byte[slice.Length];
+        if (!slice.IsEmpty)
+        {
+            slice.ReadExactly(bytes);
+        }
+
+        slice.Release();
+        return bytes;
+    }
+
+    private static void AssertEqual(PartitionLog expected, PartitionLog actual)
+    {
+        Assert.Equal(expected.View.GetAbortedTransactions(0, Batches), actual.View.GetAbortedTransactions(0, Batches));
+        Assert.Equal(expected.DescribeProducers(), actual.DescribeProducers());
+        Assert.Equal((0, expected.View.LastStableOffset), (actual.View.LogStartOffset, actual.View.LastStableOffset));
+        Assert.Null(actual.Missing);
+    }
+
+    private static void Flush(PartitionLog log)
+    {
+        var flush = log.BeginFlush(includeActive: true);
+        flush.Run();
+        log.CompleteFlush(flush);
+    }
+
+    // Two producers alternate. Each ends a transaction with every third batch, and aborts every second transaction.
+    private static byte[] CreateBatch(int offset, int epoch)
+    {
+        var (producer, number) = (offset % 2, offset / 2);
+        var isMarker = number % 3 == 2;
+        using var writer = new ByteWriter();
+        using var builder = new RecordBatchBuilder(writer);
+        builder.Begin(
+            new BatchOptions
+            {
+                BaseOffset = offset,
+                PartitionLeaderEpoch = epoch,
+                ProducerId = producer,
+                ProducerEpoch = 0,
+                BaseSequence = isMarker ? -1 : number - (number / 3),
+                IsTransactional = true,
+                IsControl = isMarker,
+            }
+        );
+        if (isMarker)
+        {
+            ControlRecords.AppendMarker(builder, NowMs, commit: ((number / 3) + producer) % 2 == 0, coordinatorEpoch: 0);
+        }
+        else
+        {
+            builder.Append(NowMs, default, new byte[20]);
+        }
+
+        builder.End();
+        return writer.Written.ToArray();
+    }
+
+    private void Damage(string kind)
+    {
+        Action damage = kind switch
+        {
+            "flip" => () => Files.Flip(23),
+            "first" => () => Files.Flip(20, RecordBatchHeader.MagicAt, bit: 5),
+            "shorten" => () => Files.Shorten(27),
+            "oldest" => () => Files.Delete(0),
+            "several" => () =>
+                Array.ForEach<Action>([() => Files.Delete(30), () => Files.Delete(20), () => Files.Shorten(10)], each => each()),
+            _ => () => Files.Delete(20),
+        };
+        damage();
+        if (kind == "unmarked")
+        {
+            Files.List(".deleted").ForEach(_disk.Delete);
+        }
+
+        _disk.SyncAll();
+    }
+
+    private PartitionLog Create(string root, int epoch = 0, int omitted = -1)
+    {
+        _disk.DeleteDirectory(root);
+        _disk.CreateDirectory(root);
+        var log = Open(root, isClean: false);
+        for (var offset = 0; offset < Batches; offset++)
+        {
+            var batch = CreateBatch(offset, epoch);
+            var lease = BufferPool.RentUnpooled(batch.Length);
+            batch.CopyTo(lease.Span);
+            log.Config = Config with { SegmentBytes = offset % 10 == 0 ? batch.Length : Config.SegmentBytes };
+            Assert.Equal(
+                ErrorCode.None,
+                offset == omitted ? ErrorCode.None : log.AppendVerbatim(lease.Piece(0, batch.Length), NowMs).ErrorCode
+            );
+            log.WriteStaged();
+            lease.Release();
+        }
+
+        log.Publish(Batches);
+        Flush(log);
+        _disk.SyncAll();
+        return log;
+    }
+
+    private PartitionLog Open(string root, bool isClean)
+    {
+        var exists = _disk.DirectoryExists($"{root}/t-0");
+        var request = new LogOpenRequest
+        {
+            Disk = _disk,
+            DirectoryPath = $"{root}/t-0",
+            Partition = new TopicPartition("t", 0),
+
+            // A missing range of unknown size is restored in several segments.
+            Config = Config with
+            {
+                SegmentBytes = 400,
+            },
+            NowMs = NowMs,
+            IsClean = isClean,
+            RecoveryPoint = exists ? Batches : 0,
+            RemovesHoles = true,
+            TruncatesAtHole = true,
+            IsReplicated = true,
+        };
+        var log = PartitionLog.Open(request).Log;
+        log.MarkSegments();
+        log.Publish(log.LogEndOffset);
+        return log;
+    }
+}

@@ -1,0 +1,332 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+
+namespace Barnabas.Simulation.Healing;
+
+/// <summary>Tests that damaged replicas are found and repaired without an operator.</summary>
+[Trait("Category", "Slow")]
+public sealed class RepairTests
+{
+    private const string ScrubRate = "barnabas.log.scrub.bytes.per.second";
+
+    [Theory]
+    [
+        InlineData(12, SegmentFiles.Payload),
+        InlineData(10, RecordBatchHeader.MagicAt),
+        InlineData(14, 7),
+        InlineData(12, 2),
+        InlineData(12, 10)
+    ]
+    public void Consumer_of_a_corrupt_leader_receives_every_record_intact(int offset, int at)
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(offset, at, bit: 1);
+        Assert.Equal(original, cluster.Consume());
+        cluster.AssertRepaired(original);
+        Assert.Equal(0, cluster.CountStrays(1));
+        Assert.True(cluster.HasWarned(1, $"the records from {offset} to {offset} are corrupt"));
+    }
+
+    [Theory, InlineData(12), InlineData(40), ConfigKey(ScrubRate)]
+    public void Scrubber_repairs_a_follower_in_the_ISR_and_rewrites_only_that_segment(int offset)
+    {
+        var cluster = new DamagedCluster(settings: (ScrubRate, "1000000"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([3], () => cluster.GetFiles(3).Flip(offset));
+        cluster.World.Require(() => cluster.Partition.Isr.Length == 3, "the follower is in sync");
+        var epoch = cluster.Partition.PartitionEpoch;
+        cluster.AssertRepaired(original);
+        cluster.World.RunFor(1000);
+        Assert.Equal(epoch, cluster.Partition.PartitionEpoch);
+        Assert.True(cluster.HasWarned(3, "t-0 is repaired"));
+        Assert.EndsWith($"{offset / 5 * 5}.log.deleted", Assert.Single(cluster.GetFiles(3).List(".log.deleted")));
+    }
+
+    [Fact]
+    public void Scrubber_reads_nothing_if_it_is_disabled()
+    {
+        var cluster = new DamagedCluster(settings: (ScrubRate, "0"));
+        cluster.WhileStopped([3], () => cluster.GetFiles(3).Flip(12));
+        cluster.World.RunFor(30_000);
+        Assert.False(cluster.IsDamaged(3) || cluster.HasWarned(3, "damaged"));
+    }
+
+    [Fact]
+    public void Scrubber_keeps_its_rate_and_continues_after_a_restart()
+    {
+        // Each segment is charged at least 16 KiB, and so takes 16 seconds.
+        var cluster = new DamagedCluster(settings: (ScrubRate, "1024"));
+        var read = new List<string>();
+        cluster[3].Disk.OnUncachedRead = read.Add;
+        cluster.World.RunFor(70_000);
+        Assert.Equal(cluster.GetFiles(3).Paths[..4], read);
+        cluster.WhileStopped([3], read.Clear);
+        cluster.World.Require(() => read.Count > 0, "the scrubber continues");
+        Assert.Equal(cluster.GetFiles(3).Paths[3], read[0]);
+    }
+
+    [Fact]
+    public void Unreadable_segment_is_replaced_and_its_directory_stays_online()
+    {
+        var cluster = new DamagedCluster();
+        var (original, path) = (cluster.GetFiles(1).Bytes, cluster.GetFiles(3).Paths[2]);
+        cluster.WhileStopped([3], () => { });
+        var failures = 1;
+        cluster[3].Disk.OnUncachedRead = read => _ = read == path && failures-- > 0 ? throw new IOException("Input/output error") : 0;
+        cluster.World.Require(() => cluster.HasWarned(3, "t-0 is repaired"), "the segment is replaced");
+        cluster.AssertRepaired(original);
+        Assert.Empty(cluster[3].Exits);
+    }
+
+    [Theory, InlineData(11, 12, 13), InlineData(1, 22, 40)]
+    public void Three_replicas_with_damage_in_three_places_end_intact(int first, int second, int third)
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([1, 2, 3], () =>
+        {
+            cluster.GetFiles(1).Flip(first);
+            cluster.GetFiles(2).Flip(second);
+            cluster.GetFiles(3).Flip(third);
+        });
+        cluster.AssertRepaired(original);
+        Assert.All([1, 2, 3], id => Assert.Equal(0, cluster.CountStrays(id)));
+    }
+
+    [Fact]
+    public void Three_replicas_that_lack_different_segments_end_intact()
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([1, 2, 3], () =>
+        {
+            cluster.GetFiles(1).Delete(0);
+            cluster.GetFiles(1).Delete(5);
+            cluster.GetFiles(2).Shorten(17);
+            cluster.GetFiles(3).Delete(25);
+        });
+        cluster.AssertRepaired(original);
+        Assert.All([1, 2, 3], id => Assert.Equal(0, cluster.CountStrays(id)));
+        cluster.WhileStopped([1, 2, 3], () => { });
+        Assert.All([1, 2, 3], id => Assert.False(cluster.IsDamaged(id) || cluster.HasWarned(id, "lacks")));
+    }
+
+    [Fact]
+    public void Follower_that_rejects_a_cached_batch_makes_the_leader_repair_it()
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster[3].Stop(isClean: true);
+        cluster[3].Disk.DeleteDirectory("/sim/data/t-0");
+        cluster.GetFiles(1).Flip(40);
+        cluster.World.OpenAll();
+        cluster.AssertRepaired(original);
+        Assert.True(cluster.HasWarned(3, "broker 1 has sent a corrupt batch"));
+    }
+
+    [Fact]
+    public void Corruption_of_all_replicas_changes_nothing_and_is_reported()
+    {
+        var cluster = new DamagedCluster();
+        Array.ForEach([1, 2, 3], id => cluster.GetFiles(id).Flip(12));
+        var damaged = cluster.GetFiles(1).Bytes;
+        cluster[1].Disk.EvictAll();
+        Assert.Equal(ErrorCode.KafkaStorageError, cluster.Fetch(12).Error);
+        cluster.World.RunFor(15_000);
+        var before = cluster.Partition;
+        cluster.World.RunFor(40_000);
+        Assert.Same(before, cluster.Partition);
+        Assert.Equal((3, ErrorCode.CorruptMessage, ErrorCode.None), (before.Isr.Length, cluster.Fetch(12).Error, cluster.Fetch(13).Error));
+        Assert.All([1, 2, 3], id => Assert.Equal(damaged, cluster.GetFiles(id).Bytes));
+        Assert.All([1, 2, 3], id => Assert.True(cluster.HasWarned(id, "12 to 12 are corrupt. No reachable replica is intact")));
+        cluster.Write(1);
+    }
+
+    [Fact]
+    public void Known_corruption_is_found_again_after_a_restart()
+    {
+        var cluster = new DamagedCluster(replicas: 2, settings: (ScrubRate, "0"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster[2].Stop(isClean: true);
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        Assert.Equal(ErrorCode.KafkaStorageError, cluster.Fetch(12).Error);
+        cluster.World.RunFor(1000);
+        cluster.WhileStopped([1], () => { });
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Only_replica_serves_the_records_around_its_corruption()
+    {
+        var cluster = new DamagedCluster(replicas: 1);
+        var original = cluster.GetFiles(1).Bytes;
+        var size = original.Length / DamagedCluster.Records;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        Assert.Equal(original[(10 * size)..(12 * size)], cluster.Fetch(10).Batches);
+        Assert.Equal(ErrorCode.CorruptMessage, cluster.Fetch(12).Error);
+        Assert.Equal(original[(13 * size)..(15 * size)], cluster.Fetch(13).Batches);
+    }
+
+    [Fact]
+    public void Disabled_healing_only_reports()
+    {
+        var cluster = new DamagedCluster(settings: ("barnabas.healing.enable", "false"));
+        var before = cluster.Partition;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.World.RunFor(15_000);
+        Assert.Same(before, cluster.Partition);
+        Assert.True(cluster.IsDamaged(1) && cluster.HasWarned(1, "Set barnabas.healing.enable=true"));
+    }
+
+    [Fact]
+    public void Leader_without_space_for_the_repair_resigns_and_waits()
+    {
+        var cluster = new DamagedCluster(settings: ("barnabas.disk.reserve.bytes", "10000000"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster[1].Disk.FreeBytes = 10_000_500;
+        cluster.World.RunFor(6_000);
+        cluster.GetFiles(1).Flip(12);
+        Assert.Equal(original, cluster.Consume());
+        cluster.World.Require(() => cluster.HasWarned(1, "no space for the repair"), "the lack of space is reported");
+        Assert.True(cluster.IsDamaged(1) && cluster.Partition.Leader != 1);
+        cluster[1].Disk.FreeBytes = long.MaxValue / 4;
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Corrupt_leader_of_a_compacted_topic_resigns_and_copies_the_whole_log()
+    {
+        var cluster = new DamagedCluster(policy: "compact", settings: ("log.cleaner.enable", "false"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(12);
+        Assert.Equal(original, cluster.Consume());
+        cluster.AssertRepaired(original);
+        Assert.Equal(1, cluster.CountStrays(1));
+    }
+
+    [Fact]
+    public void Compacted_replicas_keep_their_logs_and_their_ISR_if_none_is_intact()
+    {
+        var cluster = new DamagedCluster(policy: "compact", settings: ("log.cleaner.enable", "false"));
+        Array.ForEach([1, 2, 3], id => cluster.GetFiles(id).Flip(id * 10));
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(10);
+        cluster.World.RunFor(40_000, () => cluster.Partition.Isr.Length < 3);
+        Assert.Equal(3, cluster.Partition.Isr.Length);
+        Assert.All([1, 2, 3], id => Assert.True(cluster.IsDamaged(id) && cluster.CountStrays(id) == 0));
+    }
+
+    [Fact]
+    public void Compacted_replica_stays_in_an_ISR_that_cannot_spare_it()
+    {
+        var cluster = new DamagedCluster(policy: "compact", settings: ("log.cleaner.enable", "false"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster[3].Stop(isClean: true);
+        cluster.GetFiles(1).Flip(12);
+        Assert.Equal(original, cluster.Consume());
+        cluster.World.RunFor(20_000, () => cluster.Partition.Isr.Length < 2);
+        Assert.True(cluster.Partition.Isr.Length == 2 && cluster.HasWarned(1, "waits until the ISR can spare it"));
+        cluster.World.OpenAll();
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Group_continues_if_its_coordinator_has_a_corrupt_log()
+    {
+        var cluster = new DamagedCluster(1, "compact", 3, "__consumer_offsets", (ScrubRate, "0"), ("log.cleaner.enable", "false"));
+        var (world, topic) = (cluster.World, cluster.World.AddTopic("orders"));
+        for (var offset = 1; offset <= 30; offset++)
+        {
+            var commit = new OffsetCommitRequest
+            {
+                GroupId = "g",
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic.Name,
+                        TopicId = topic.Id,
+                        Partitions = [new() { CommittedOffset = offset }],
+                    },
+                ],
+            };
+            Assert.Equal(ErrorCode.None, world.Call<OffsetCommitResponse>(cluster[1], commit)!.Topics[0].Partitions[0].ErrorCode);
+        }
+
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([1], () => cluster.GetFiles(1).Flip(12));
+        world.Retry(() => TryElectPreferred(cluster), "the damaged replica is elected");
+        world.RunFor(3000);
+        var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = null }] };
+        var group = world.Call<OffsetFetchResponse>(cluster[cluster.Partition.Leader], fetch)!.Groups[0];
+        Assert.Equal(30, group.Topics[0].Partitions[0].CommittedOffset);
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Damaged_replica_is_not_elected_as_the_preferred_leader()
+    {
+        var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
+        cluster.GetFiles(1).Flip(12);
+        cluster.Consume();
+        Assert.False(TryElectPreferred(cluster));
+        Assert.Equal((2, 2), (cluster.Partition.Leader, cluster.Partition.Isr.Length));
+    }
+
+    [Fact]
+    public void Random_damage_is_repaired_despite_writes_and_power_failures()
+    {
+        var seeds = Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1" ? 300UL : 12UL;
+        for (var seed = 0UL; seed < seeds; seed++)
+        {
+            var (cluster, random) = (new DamagedCluster(seed), new Randomness(seed));
+            var original = cluster.GetFiles(1).Bytes;
+            cluster.WhileStopped([1, 2, 3], () =>
+            {
+                // One replica of each sealed segment stays intact.
+                foreach (var segment in Enumerable.Range(0, 8))
+                {
+                    var intact = 1 + random.Next(3);
+                    Array.ForEach([.. Enumerable.Range(1, 3).Where(id => id != intact)], id =>
+                        Damage(cluster.GetFiles(id), segment, random)
+                    );
+                }
+            });
+            var victim = cluster[1 + random.Next(3)];
+            victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + random.Next(300);
+            cluster.World.RunFor(15_000, () => victim.Node is null);
+            victim.Disk.CrashAtOperation = long.MaxValue;
+            cluster.World.OpenAll();
+            cluster.Write(7);
+            cluster.AssertRepaired(original);
+        }
+    }
+
+    private static void Damage(SegmentFiles files, int segment, Randomness random)
+    {
+        var offset = (segment * 5) + random.Next(5);
+        Action[] kinds =
+        [
+            () => files.Flip(offset, RecordBatchHeader.MagicAt + random.Next(150), random.Next(8)),
+            () => files.Flip(offset, random.Next(RecordBatchHeader.LengthPrefixBytes), random.Next(8)),
+            () => files.Shorten(offset),
+            () => files.Delete(offset),
+        ];
+        kinds.ElementAtOrDefault(random.Next(12))?.Invoke();
+    }
+
+    private static bool TryElectPreferred(DamagedCluster cluster) =>
+        cluster.World.Call<ElectLeadersResponse>(cluster[2], new ElectLeadersRequest { TopicPartitions = null, TimeoutMs = 900 })
+            is { } response
+        && response.ReplicaElectionResults.Any(topic =>
+            topic.Topic != "orders" && topic.PartitionResult.Any(each => each.ErrorCode == ErrorCode.None)
+        );
+}
