@@ -11,6 +11,7 @@ using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Features.Clients;
 using Barnabas.Simulation.Features.Logs;
+using Barnabas.Simulation.Healing;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Shares;
 
@@ -178,6 +179,11 @@ internal sealed class FeatureSite
             faults =>
             {
                 Cluster.Store.IsFaulty = true;
+                if (Random.Chance(0.4))
+                {
+                    CorruptionInjector.Inject(Cluster);
+                }
+
                 BeginShortages();
                 faults.InjectFaults();
                 meanwhile?.Invoke();

@@ -28,6 +28,7 @@ public sealed class FeatureTests(ITestOutputHelper output)
             "isolation",
             FeatureSite.ClocksCorrected,
             DiskShortage.Full,
+            Healing.CorruptionInjector.Marked,
             DiskShortage.NoDescriptor,
             ClusterClient.Pipelined,
             SchemaWorkload.InvalidKey,

@@ -31,6 +31,9 @@ internal sealed class SimLogCapture : MemoryStream
     /// <summary>The failures that the node has confined to a request or a partition.</summary>
     public IReadOnlyList<string> HandlerErrors => _handlerErrors;
 
+    /// <summary>The partitions in which the simulation has injected corruption, so that the node may report failures.</summary>
+    public List<string> Corrupted { get; } = [];
+
     /// <inheritdoc/>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -46,6 +49,9 @@ internal sealed class SimLogCapture : MemoryStream
         {
             case "replicas" or "cleaner" or "groups" or "transactions" when level is "warn" or "error":
                 _reports.Add(Field("message"));
+                break;
+            case "healing"
+            or "failure" when Corrupted.Exists(name => $"{Field("message")} {fault}".Contains(name, StringComparison.Ordinal)):
                 break;
             case "healing" or "metadata" when Field("message").Contains(" is damaged", StringComparison.Ordinal):
                 _handlerErrors.Add(Field("message"));

@@ -131,6 +131,9 @@ internal sealed class SimNode
     /// <summary>The unexpected exceptions that connections have caught and logged.</summary>
     public IReadOnlyList<string> HandlerErrors => _log.HandlerErrors;
 
+    /// <inheritdoc cref="SimLogCapture.Corrupted"/>
+    public List<string> Corrupted => _log.Corrupted;
+
     /// <summary>The error that stopped the node, or null.</summary>
     public Exception? Failure => _core.Failure;
 

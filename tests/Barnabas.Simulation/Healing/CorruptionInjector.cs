@@ -1,0 +1,52 @@
+using Barnabas.Log;
+using Barnabas.Log.Repair;
+using Barnabas.Simulation.Clusters;
+
+namespace Barnabas.Simulation.Healing;
+
+/// <summary>
+/// Marks committed records of one replica as corrupt, as the scrubber would. The bytes stay valid, so the checkers can still read the
+/// files, and they verify every segment that a repair installs. Stateless.
+/// </summary>
+internal static class CorruptionInjector
+{
+    public const string Marked = "corrupt batch";
+
+    /// <summary>Damages a replica of the faulted topic, if two others are intact and in the ISR.</summary>
+    public static void Inject(WholeClusterWorld world)
+    {
+        var partitions =
+            from host in world.Hosts
+            where host.Node is { IsOpen: true }
+            from replica in host.Node!.Replicas
+            where replica.Failure is null && replica.Partition.Topic == world.FaultedTopic
+            group (host.Node, replica) by replica.Partition.Partition into copies
+            where
+                copies.Count() >= 3
+                && copies.All(copy => copy.replica.State.Isr.Length >= 3 && DamagedRange.List(copy.replica.View).Count == 0)
+            select copies;
+        if (partitions.SelectMany(copies => copies).ToList() is not { Count: > 0 } candidates)
+        {
+            return;
+        }
+
+        var (node, chosen) = candidates[world.Random.Next(candidates.Count)];
+        var view = chosen.View;
+        var offset = view.LocalLogStartOffset + world.Random.Next((int)Math.Max(1, view.HighWatermark - view.LocalLogStartOffset));
+        var slice = view.Slice(offset, 1, ReadLimit.HighWatermark, minOneBatch: true);
+        if (slice.Bytes.IsEmpty)
+        {
+            return;
+        }
+
+        var bytes = new byte[slice.Bytes.Length];
+        slice.Bytes.ReadExactly(bytes);
+        slice.Bytes.Release();
+        var (segment, batch) = (view.Segments[slice.SegmentIndex], Checkers.LoggedBatch.Read(bytes, Marked)[0]);
+        world.Log($"a batch of {chosen.Partition} at offset {batch.BaseOffset} is corrupt on node {node.Key.Id}");
+        world.Faults.Add(Marked);
+        node.Corrupted.Add($"{chosen.Partition}");
+        segment.AddCorruptRange(new(segment.BaseOffset, slice.Bytes.Position, slice.Bytes.End, batch.BaseOffset, batch.LastOffset + 1));
+        chosen.Suspect(offset);
+    }
+}
