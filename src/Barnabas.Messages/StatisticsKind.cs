@@ -26,6 +26,9 @@ public enum StatisticsKind : sbyte
 
     /// <summary>The broker's schema registry. Like the brokers' addresses, it needs no permission.</summary>
     Registry,
+
+    /// <summary>The broker's current faults, and those that have ended recently.</summary>
+    Conditions,
 }
 
 /// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>

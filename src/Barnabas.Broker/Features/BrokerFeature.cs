@@ -22,6 +22,12 @@ internal abstract class BrokerFeature : IMetadataSubscriber
     /// <summary>Handles a local replica that was created, changed or removed. Runs on the loop that owns the table of replicas.</summary>
     public virtual void OnReplica(Replica replica, bool isPresent) { }
 
+    /// <summary>
+    /// Adds the faults that the feature has now, for <c>barnabas doctor</c>, the console and the metrics. Any thread may call it, including
+    /// the watchdog's, so it reads only published state and never waits for a disk or a loop.
+    /// </summary>
+    public virtual void ListConditions(List<Condition> conditions) { }
+
     /// <summary>Fails the requests that wait for the feature. The logs are still open.</summary>
     public virtual void Stop() { }
 }

@@ -1,5 +1,6 @@
 using Barnabas.Broker.Features;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Broker.Healing;
 
@@ -22,6 +23,24 @@ internal sealed class BrokerHealing(BrokerContext broker, HealthMonitorDependenc
 
     /// <inheritdoc/>
     public override void OnMetadata(MetadataDelta delta) => StartIfNeeded(delta.After);
+
+    /// <inheritdoc/>
+    public override void ListConditions(List<Condition> conditions)
+    {
+        if (_monitor is { } monitor)
+        {
+            conditions.AddRange(monitor.Conditions);
+            return;
+        }
+
+        // Without a monitor, only the free space is measured.
+        conditions.AddRange(
+            from directory in dependencies.Directories.All
+            where directory.IsOnline && !directory.Health.FreeSpace.IsAvailable
+            let cause = directory.Health.FreeSpace.IsFull ? Impairment.Full : Impairment.LowSpace
+            select new HealingConditions(broker).DescribeDirectory(directory, cause)
+        );
+    }
 
     /// <summary>Stops the monitor before the listeners close. Any thread may call it.</summary>
     public void Close(Action closed) =>

@@ -20,7 +20,8 @@ internal sealed record HealthMonitorDependencies(
     QuorumDriver Quorum,
     BrokerReplication Replication,
     NetworkServer Clients,
-    (DisconnectableTransport Brokers, DisconnectableTransport Controllers) Transports
+    (DisconnectableTransport Brokers, DisconnectableTransport Controllers) Transports,
+    ConditionHistory History
 );
 
 /// <summary>
@@ -33,6 +34,9 @@ internal sealed class HealthMonitor
 
     // Requests do not wait for the metadata's syncs, which are slow on a busy disk.
     private const int MetadataPatience = 4;
+
+    // The history reads the sources of other features at this interval, and otherwise only during a fault.
+    private const int HistoryIntervalMs = 5_000;
 
     private readonly BrokerContext _broker;
     private readonly HealthMonitorDependencies _dependencies;
@@ -49,6 +53,7 @@ internal sealed class HealthMonitor
         _removedFollowers = [];
     private long _nowMs;
     private volatile NodeCondition _condition;
+    private volatile List<Condition> _conditions = [];
 
     /// <summary>Starts to watch a broker whose listeners are open.</summary>
     public HealthMonitor(BrokerContext broker, HealthMonitorDependencies dependencies)
@@ -74,6 +79,9 @@ internal sealed class HealthMonitor
 
     /// <summary>The condition at the last tick. Any thread may read it.</summary>
     public NodeCondition Condition => _condition;
+
+    /// <summary>The faults at the last tick, as the operator sees them. Any thread may read them.</summary>
+    public IReadOnlyList<Condition> Conditions => _conditions;
 
     private BrokerConfig Config => _broker.Live.Broker;
 
@@ -144,6 +152,36 @@ internal sealed class HealthMonitor
         UpdateLostFollowers(mayRemove: isEnabled && Config.LongIfSet("replica.lag.time.max.ms") is null);
         Report(isEnabled);
         _condition = condition;
+        PublishConditions(hasSession);
+    }
+
+    private void PublishConditions(bool hasSession)
+    {
+        var texts = new HealingConditions(_broker);
+        List<Condition> conditions =
+        [
+            .. from each in _directories
+            where each.Held.Cause != Impairment.None && each.Watch.Directory.IsOnline
+            select texts.DescribeDirectory(each.Watch.Directory, each.Held.Cause, each.Held.IsHeld),
+            .. _lostFollowers.Select(texts.DescribeLink),
+        ];
+        if (_connections.IsDisconnected || _dependencies.Transports.Controllers.IsDisconnected)
+        {
+            conditions.Add(texts.DescribeDisconnection(_connections.IsDisconnected));
+        }
+
+        // A broker that hangs also loses its session, and needs some time to renew it, although its links work.
+        if (!hasSession && !conditions.Exists(each => each.Kind is ConditionKind.DiskHung or ConditionKind.Disconnected))
+        {
+            conditions.Add(texts.DescribeLostSession(_condition == NodeCondition.Isolated));
+        }
+
+        var hasFault = conditions.Count + _conditions.Count > 0;
+        _conditions = conditions;
+        if (hasFault || _nowMs % HistoryIntervalMs == 0)
+        {
+            _dependencies.History.Refresh();
+        }
     }
 
     private void UpdateLostFollowers(bool mayRemove)

@@ -19,10 +19,14 @@ internal sealed class HeldImpairment(Func<long> getFirstHoldMs)
     /// <summary>The impairment to report.</summary>
     public Impairment Cause { get; private set; }
 
+    /// <summary>Whether the fault was absent at the last observation, so that only its demotion lasts.</summary>
+    public bool IsHeld { get; private set; }
+
     /// <summary>Applies an observation at a monotonic time. An impairment that has caused no demotion ends immediately.</summary>
     public void Update(Impairment observed, bool isDemoted, long nowMs)
     {
         _wasDemoted |= isDemoted;
+        IsHeld = observed == Impairment.None;
         if (observed == Impairment.None)
         {
             Cause = !isDemoted || nowMs - _observedMs >= _holdMs ? Impairment.None : Cause;

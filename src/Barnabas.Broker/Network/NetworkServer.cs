@@ -77,6 +77,9 @@ public sealed class NetworkServer
     /// <summary>The total number of accepted connections.</summary>
     public long AcceptedCount => Volatile.Read(ref _lastConnectionId);
 
+    /// <summary>Receives the reason when the system cannot accept a connection. Set it before the listeners open.</summary>
+    internal Action<string>? AcceptFailed { get; set; }
+
     /// <summary>The total number of rejected connections.</summary>
     public long RejectedCount => Volatile.Read(ref _rejected);
 
@@ -335,6 +338,8 @@ public sealed class NetworkServer
 
     internal void OnRejected(Listener listener, string reason)
     {
+        AcceptFailed?.Invoke(reason);
+
         // A burst of rejected connections logs one warning for as long as it lasts, and one debug message per second.
         Interlocked.Increment(ref _rejected);
         var nowUs = _loops[0].NowUs;

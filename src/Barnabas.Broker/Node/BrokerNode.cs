@@ -298,6 +298,7 @@ public sealed class BrokerNode : IAsyncDisposable
                     )
                     {
                         CountRecovering = () => broker.Logs.RecoveringCount,
+                        Conditions = broker.Conditions,
                         Journals = broker.Logs.Journals,
                         Shares = broker.Shares,
                         Tiering = broker.Tiering,

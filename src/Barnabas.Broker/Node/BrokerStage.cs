@@ -106,6 +106,7 @@ internal sealed class BrokerStage
         var admin = metadata.Admin;
         var featureRandom = random.Split();
         _broker = new BrokerContext(config, metadata.Live, metadata.Driver.Publisher, Logs.Replicas, threads, clock, dependencies.Log);
+        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
         _traffic = new BrokerTraffic(hasMetrics: config.HttpListen is not null);
         _connections = CreateConnections();
         _metricsConnections = CreateConnections();
@@ -153,7 +154,8 @@ internal sealed class BrokerStage
                 threads.Background,
                 clock,
                 dependencies.Log,
-                _failures
+                _failures,
+                Conditions
             )
         );
         _replication = new BrokerReplication(
@@ -219,7 +221,8 @@ internal sealed class BrokerStage
                 metadata.Driver,
                 _replication,
                 network.Listeners.Clients,
-                network.Transports
+                network.Transports,
+                Conditions
             )
         );
 
@@ -227,6 +230,9 @@ internal sealed class BrokerStage
 
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
         _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];
+        var nodeConditions = new NodeConditions(_broker, network.Tls, Conditions);
+        network.Listeners.Clients.AcceptFailed = nodeConditions.OnAcceptFailed;
+        _features = [.. _features, nodeConditions, new ClusterIncidents(config.NodeId, Conditions)];
         if (TierSettings.IsEnabled(config))
         {
             var tieringPeers = CreatePeers("tiering-requests", $"broker-{config.NodeId}-tiering", featureRandom.Split());
@@ -273,6 +279,8 @@ internal sealed class BrokerStage
     public BrokerHealing Healing { get; }
 
     public BrokerRepair Repair { get; }
+
+    public ConditionHistory Conditions { get; }
 
     public BrokerShares Shares { get; }
 

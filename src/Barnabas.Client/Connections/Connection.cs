@@ -564,8 +564,8 @@ internal sealed class Connection
             _ when ApiVersions is null && error is IOException => new(
                 HandshakeDisconnectError,
                 _settings.Tls is null
-                    ? "the broker closed the connection during the handshake: "
-                        + "check whether the listener requires TLS or SASL (security.protocol)"
+                    ? "the broker closed the connection during the handshake: it may be out of file descriptors or at a connection "
+                        + "limit, which its log shows; otherwise, check whether the listener requires TLS or SASL (security.protocol)"
                     : "the broker closed the connection after the TLS handshake: "
                         + "it may require a client certificate (ssl.certificate.location)",
                 error

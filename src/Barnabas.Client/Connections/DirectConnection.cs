@@ -15,7 +15,10 @@ internal sealed class DirectConnection
 
     private readonly Handshake _handshake;
 
-    private DirectConnection(Handshake handshake) => _handshake = handshake;
+    private DirectConnection(Handshake handshake, BrokerApiVersions apiVersions) => (_handshake, ApiVersions) = (handshake, apiVersions);
+
+    /// <summary>The APIs that the listener serves.</summary>
+    public BrokerApiVersions ApiVersions { get; }
 
     /// <summary>Connects, authenticates, runs <paramref name="exchange"/> on a dedicated thread, and closes the connection.</summary>
     /// <exception cref="SocketException">The connection was refused or reset.</exception>
@@ -68,8 +71,8 @@ internal sealed class DirectConnection
         using var stream = transport.Open(address, 0, settings.Tls);
         using var frames = new FrameReader(stream, Handshake.MaxResponseBytes);
         using var handshake = new Handshake(stream, frames, settings);
-        handshake.Run(false);
+        var apiVersions = handshake.Run(false);
         frames.SetMaxFrameBytes(MaxResponseBytes);
-        return exchange(new DirectConnection(handshake));
+        return exchange(new DirectConnection(handshake, apiVersions));
     }
 }

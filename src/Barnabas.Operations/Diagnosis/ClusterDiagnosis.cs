@@ -5,6 +5,7 @@ using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Connections;
+using Barnabas.Messages;
 using Barnabas.Operations.ClusterMembership;
 using Barnabas.Operations.Reassigning;
 using Barnabas.Operations.Text;
@@ -25,6 +26,8 @@ internal sealed class ClusterDiagnosis(Admin admin)
 
     private const string LimitsFile = "/proc/self/limits";
 
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(4);
+
     /// <summary>False to omit the checks of schedules, schemas and groups, whose cost grows with their number and size.</summary>
     public bool ChecksWorkloads { get; init; } = true;
 
@@ -40,42 +43,58 @@ internal sealed class ClusterDiagnosis(Admin admin)
     {
         var cluster = await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
         var addresses = CheckAddressesAsync(cluster, cancellationToken);
-        var quorum = await RunCheckAsync(QuorumDiagnosis.About, () => QuorumDiagnosis.RunAsync(admin, ElectionTimeout, cancellationToken))
+        var reading = ConditionReport.ReadAsync(cluster.Brokers, admin.Core.Settings, ReportTimeout, cancellationToken);
+        var quorum = await RunCheckAsync(QuorumDiagnosis.About, () => QuorumDiagnosis.RunAsync(admin, ElectionTimeout, reading, cancellationToken))
             .ConfigureAwait(false);
         var hasController = !quorum.Exists(finding => finding.IsOutage);
-        var unreachable = (await addresses.ConfigureAwait(false)).ConvertAll(each => new Finding(
-            "addresses",
-            hasController
-                ? $"broker {each.Broker} advertises an unreachable address, {each.Problem}: set its advertised.listeners to an address "
-                    + "that clients can reach, or start the broker if it is down. Until then, the state of disks, "
-                    + "topics and groups is unknown"
-                : $"broker {each.Broker} is down or unreachable at {each.Problem}: start it"
-        )
-        {
-            IsOutage = true,
-        });
-        var brokers = CheckBrokers(cluster).Concat(CheckOpenFileLimit(cluster)).Select(message => new Finding("brokers", message));
-        List<Finding> nodes = hasController ? [.. unreachable, .. brokers, .. quorum] : [.. quorum, .. unreachable, .. brokers];
+        var reports = await reading.ConfigureAwait(false);
+        var problems = await addresses.ConfigureAwait(false);
+        var unreachable = await DescribeUnreachableAsync(problems, hasController, cancellationToken).ConfigureAwait(false);
+        var live = reports
+            .Where(report => cluster.Brokers.Any(broker => broker.Id == report.BrokerId && !broker.IsFenced))
+            .ExceptBy(problems.Select(problem => problem.Broker), report => report.BrokerId)
+            .ToList();
+        var brokers = CheckBrokers(cluster, reports).Concat(CheckOpenFileLimit(cluster)).Select(message => new Finding("brokers", message));
+        List<Finding> conditions = [.. ConditionDiagnosis.DescribeCurrent(reports), .. ConditionDiagnosis.DescribeMissing(live)];
+        List<Finding> nodes = hasController
+            ? [.. unreachable, .. brokers, .. conditions, .. quorum]
+            : [.. quorum, .. unreachable, .. brokers, .. conditions];
         foreach (var finding in nodes)
         {
             yield return finding;
         }
 
         // The remaining checks would time out on unreachable brokers. Without a controller, they would read outdated metadata.
-        if (unreachable.Count > 0 || !hasController)
+        if (hasController && unreachable.Count == 0 && !live.Exists(report => report.Status == ReportStatus.Closed))
         {
-            yield break;
+            await foreach (var finding in RunOtherChecksAsync(cluster, reports, cancellationToken).ConfigureAwait(false))
+            {
+                yield return finding;
+            }
         }
 
+        foreach (var finding in ConditionDiagnosis.DescribeEnded(reports))
+        {
+            yield return finding;
+        }
+    }
+
+    private async IAsyncEnumerable<Finding> RunOtherChecksAsync(
+        ClusterInfo cluster,
+        ConditionReport[] reports,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var impaired = FindImpaired(reports);
         var snapshot = new Lazy<Task<ClusterSnapshot>>(() => ClusterSnapshot.ReadAsync(admin, cancellationToken));
         Func<Task<List<Finding>>> WithSnapshot(Func<ClusterSnapshot, Task<List<Finding>>> check) =>
             async () => await check(await snapshot.Value.ConfigureAwait(false)).ConfigureAwait(false);
         (string About, Func<Task<List<Finding>>> Run)[] checks =
         [
-            ("disks", WithSnapshot(each => CheckDisksAsync(each, cancellationToken))),
+            ("disks", WithSnapshot(each => CheckDisksAsync(each, reports, cancellationToken))),
             ("failures", () => FailureDiagnosis.RunAsync(admin, cancellationToken)),
             ("versions", () => CheckVersionsAsync(cluster, cancellationToken)),
-            (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each).RunAsync(cancellationToken))),
+            (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each) { ImpairedBrokers = impaired }.RunAsync(cancellationToken))),
             (ThrottleDiagnosis.About, WithSnapshot(each => ThrottleDiagnosis.RunAsync(admin, each, cancellationToken))),
             (ConfigDiagnosis.About, () => ConfigDiagnosis.RunAsync(admin, cluster, cancellationToken)),
             ("mirrors", () => MirrorDiagnosis.RunAsync(admin, cancellationToken)),
@@ -136,13 +155,36 @@ internal sealed class ClusterDiagnosis(Admin admin)
         return [.. problems.Where(problem => problem.Text is not null).Select(problem => (problem.Broker, problem.Text!))];
     }
 
-    private static IEnumerable<string> CheckBrokers(ClusterInfo cluster)
+    private static IEnumerable<string> CheckBrokers(ClusterInfo cluster, ConditionReport[] reports)
     {
-        var down = cluster.Brokers.Where(broker => broker.IsFenced).Select(broker => broker.Id).ToList();
+        var fenced = cluster.Brokers.Where(broker => broker.IsFenced).Select(broker => broker.Id).ToList();
+        var running = reports.Where(report => report.HasResponded && fenced.Contains(report.BrokerId)).ToList();
+        var down = fenced.Except(running.Select(report => report.BrokerId)).ToList();
         return down.Select(id =>
-            $"broker {id} is down or still starting: start it, or, if it is permanently gone, "
-            + $"remove it with {MoveChecks.GetRemovalCommand(down)}"
-        );
+                $"broker {id} is down or still starting: start it, or, if it is permanently gone, "
+                + $"remove it with {MoveChecks.GetRemovalCommand(down)}. If its process has been running, check its disks and its "
+                + "network instead, because a broker disconnects itself while a disk hangs"
+            )
+            .Concat(
+                running
+                    .Where(report => !report.GetCurrent(ConditionKind.NoController, ConditionKind.Disconnected).Any())
+                    .Select(report => $"broker {report.BrokerId} is running, but fenced: check its connections to the controllers, and its log")
+            );
+    }
+
+    private static HashSet<int> FindImpaired(ConditionReport[] reports)
+    {
+        HashSet<int> impaired = [];
+        foreach (var report in reports)
+        {
+            impaired.UnionWith(report.GetCurrent(ConditionKind.LinkBroken).Select(link => link.PeerId).Where(peer => reports.Any(other => other.BrokerId == peer && other.HasResponded)));
+            if (report.GetCurrent(ConditionKind.DiskLowSpace, ConditionKind.DiskFull, ConditionKind.DiskSlow, ConditionKind.DiskHung, ConditionKind.NoController).Any())
+            {
+                impaired.Add(report.BrokerId);
+            }
+        }
+
+        return impaired;
     }
 
     private static IEnumerable<string> CheckOpenFileLimit(ClusterInfo cluster)
@@ -166,10 +208,54 @@ internal sealed class ClusterDiagnosis(Admin admin)
         }
     }
 
-    private async Task<List<Finding>> CheckDisksAsync(ClusterSnapshot cluster, CancellationToken cancellationToken)
+    private async Task<List<Finding>> DescribeUnreachableAsync(
+        List<(int Broker, string Problem)> problems,
+        bool hasController,
+        CancellationToken cancellationToken
+    )
+    {
+        var partitions = problems.Count > 0 && hasController ? await TryListPartitionsAsync(cancellationToken).ConfigureAwait(false) : [];
+
+        // A broker with a wrong address still replicates, and a dead one leaves the ISRs only when it is fenced.
+        bool IsDemoted(int id) => partitions.Exists(each => each.Replicas.Contains(id) && !each.Isr.Contains(id));
+        const string Unknown = "Until then, the state of disks, topics and groups is unknown";
+        return problems.ConvertAll(each => new Finding(
+            "addresses",
+            !hasController ? $"broker {each.Broker} is down or unreachable at {each.Problem}: start it"
+                : IsDemoted(each.Broker)
+                    ? $"broker {each.Broker} still has its controller session, but has left ISRs and is unreachable at {each.Problem}, "
+                        + "so it has probably disconnected itself because a disk hangs. Action taken: other in-sync replicas took over. "
+                        + $"Left to do: check its disks, and otherwise its network; it reconnects without a restart. {Unknown}"
+                : $"broker {each.Broker} advertises an unreachable address, {each.Problem}: set its advertised.listeners to an address "
+                    + $"that clients can reach, or start the broker if it is down. {Unknown}"
+        )
+        {
+            IsOutage = true,
+        });
+    }
+
+    private async Task<List<PartitionInfo>> TryListPartitionsAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ReportTimeout);
+        try
+        {
+            return [.. (await admin.Topics.ListAsync(limit.Token).ConfigureAwait(false)).SelectMany(topic => topic.Partitions)];
+        }
+        catch (Exception error) when (error is BarnabasException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return [];
+        }
+    }
+
+    private async Task<List<Finding>> CheckDisksAsync(ClusterSnapshot cluster, ConditionReport[] reports, CancellationToken cancellationToken)
     {
         var findings = new List<Finding>();
-        foreach (var dir in cluster.LogDirs)
+        var reported = reports
+            .SelectMany(report => report.GetCurrent(ConditionKind.DiskLowSpace, ConditionKind.DiskFull), (report, each) => (report.BrokerId, each.Subject))
+            .ToHashSet();
+        foreach (var dir in cluster.LogDirs.Where(dir => dir.IsFailed || !reported.Contains((dir.Broker, dir.Path))))
         {
             if (dir.IsFailed)
             {

@@ -9,6 +9,9 @@ internal sealed record Finding(string About, string Message, bool IsProblem = tr
     /// <summary>Whether clients already fail because of the problem.</summary>
     public bool IsOutage { get; init; }
 
+    /// <summary>Whether this note describes a fault that has ended.</summary>
+    public bool HasEnded { get; init; }
+
     /// <summary>Whether a check lacks its data, so that it can neither report nor exclude a problem.</summary>
     public bool IsUnknown { get; private init; }
 

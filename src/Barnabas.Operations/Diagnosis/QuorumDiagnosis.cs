@@ -25,8 +25,12 @@ internal static class QuorumDiagnosis
     /// Checks the quorum. Repeats the check for a few seconds while it finds a problem, because a new leader has not heard from every voter
     /// yet.
     /// </summary>
+    /// <param name="admin">The client.</param>
+    /// <param name="timeout">How long to wait for an active controller.</param>
+    /// <param name="reports">The brokers' conditions, which show the nodes that run.</param>
+    /// <param name="cancellationToken">Cancels the check.</param>
     /// <exception cref="BarnabasException">The principal may not describe the quorum.</exception>
-    public static async Task<List<Finding>> RunAsync(Admin admin, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<List<Finding>> RunAsync(Admin admin, TimeSpan timeout, Task<ConditionReport[]> reports, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -37,7 +41,8 @@ internal static class QuorumDiagnosis
                     return [new(About, NoController) { IsOutage = true }];
                 }
 
-                if (Examine(quorum) is var findings && (findings.Count == 0 || attempt == MaxAttempts))
+                var findings = Examine(quorum, await reports.ConfigureAwait(false));
+                if (findings.Count == 0 || attempt == MaxAttempts)
                 {
                     return findings;
                 }
@@ -67,7 +72,7 @@ internal static class QuorumDiagnosis
         }
     }
 
-    private static List<Finding> Examine(QuorumInfo quorum)
+    private static List<Finding> Examine(QuorumInfo quorum, ConditionReport[] reports)
     {
         var findings = new List<Finding>();
         var working = quorum.Voters.Count(quorum.IsAvailable);
@@ -91,8 +96,10 @@ internal static class QuorumDiagnosis
                 findings.Add(
                     new(
                         About,
-                        $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
-                            + "check its log if it is running"
+                        $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: "
+                            + (reports.Any(report => report.BrokerId == voter.Id && report.HasResponded)
+                                ? "it is running, so check its connections to the other controllers, and its log"
+                                : "start it, or check its log if it is running")
                     )
                 );
             }

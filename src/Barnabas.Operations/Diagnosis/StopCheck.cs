@@ -1,4 +1,5 @@
 using Barnabas.Client.Administering;
+using Barnabas.Messages;
 
 namespace Barnabas.Operations.Diagnosis;
 
@@ -31,6 +32,64 @@ internal static class StopCheck
                 }
             }
         }
+    }
+
+    /// <summary>
+    /// Returns a message for each partition that passes <see cref="CheckPartitions"/> only if its damaged replicas count as copies. A
+    /// partition whose replicas are all damaged is exempt, because none of them is better than the others.
+    /// </summary>
+    /// <param name="nodes">The nodes to stop.</param>
+    /// <param name="topics">All topics of the cluster.</param>
+    /// <param name="getMinIsr">Returns the <c>min.insync.replicas</c> of a topic.</param>
+    /// <param name="reports">The conditions of the running brokers.</param>
+    public static IEnumerable<string> CheckDamage(
+        IReadOnlyCollection<int> nodes,
+        IEnumerable<TopicInfo> topics,
+        Func<string, int> getMinIsr,
+        IEnumerable<ConditionReport> reports
+    )
+    {
+        var damage = reports
+            .SelectMany(report => report.GetCurrent(ConditionKind.ReplicaDamaged), (report, condition) => (report.BrokerId, condition))
+            .ToLookup(each => (each.condition.Topic, each.condition.Partition), each => each.BrokerId);
+        foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        {
+            foreach (var partition in topic.Partitions.Where(partition => damage.Contains((topic.Name, partition.Partition))))
+            {
+                var damaged = damage[(topic.Name, partition.Partition)].Intersect(partition.Replicas).Order().ToList();
+                var intact = partition.Replicas.Except(damaged).ToList();
+                var needed = Math.Max(1, Math.Min(getMinIsr(topic.Name), partition.Replicas.Count));
+                var remaining = partition.Isr.Intersect(intact).Except(nodes).Count();
+                var isReported = partition.Isr.Any(nodes.Contains) && partition.Isr.Except(nodes).Count() < needed;
+                var losesCopy = intact.Exists(id => nodes.Contains(id) && (remaining == 0 || partition.Isr.Contains(id)));
+                if (damaged.Count > 0 && losesCopy && remaining < needed && !isReported)
+                {
+                    yield return $"{topic.Name}-{partition.Partition} would have {remaining} of the {needed} intact in-sync replicas that it "
+                        + $"needs, because it is damaged on broker {string.Join(" and ", damaged)}";
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns why the damage on a remaining in-sync replica of the nodes' partitions is unknown, or null. Apache Kafka and earlier versions
+    /// never report damage, so their replicas count as intact.
+    /// </summary>
+    public static string? FindUnknownDamage(IReadOnlyCollection<int> nodes, IEnumerable<TopicInfo> topics, IEnumerable<ConditionReport> reports)
+    {
+        var needed = topics
+            .SelectMany(topic => topic.Partitions)
+            .Where(partition => partition.Isr.Any(nodes.Contains))
+            .SelectMany(partition => partition.Isr.Except(nodes))
+            .ToHashSet();
+        return reports
+            .Where(report => needed.Contains(report.BrokerId))
+            .Select(report =>
+                !report.HasResponded ? $"cannot check broker {report.BrokerId} for damaged replicas: {report.Error}"
+                : report.LimitedKinds.Contains(ConditionKind.ReplicaDamaged) ? $"broker {report.BrokerId} has more damaged replicas than it can list"
+                : null
+            )
+            .FirstOrDefault(reason => reason is not null);
     }
 
     /// <summary>

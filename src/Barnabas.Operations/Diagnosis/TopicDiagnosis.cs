@@ -15,6 +15,9 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
     private const string MinIsrKey = "min.insync.replicas";
     private const int MaxListed = 10;
 
+    /// <summary>The running brokers that have a reported fault, which neither starting them nor waiting would end.</summary>
+    public IReadOnlySet<int> ImpairedBrokers { get; init; } = new HashSet<int>();
+
     public async Task<List<Finding>> RunAsync(CancellationToken cancellationToken)
     {
         List<Finding> findings = [.. CheckLeaders(), .. await CheckIsrAsync(cancellationToken).ConfigureAwait(false)];
@@ -111,9 +114,11 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
     // A broker that is down may have the newest records, so the advice is to start it before trying an unclean election.
     private string SuggestFix(TopicPartition[] partitions, string running, string down)
     {
+        var areImpaired = cluster.Partitions[partitions[0]].Replicas.Except(cluster.LiveBrokers).All(ImpairedBrokers.Contains);
+        var restore = areImpaired ? $"repair the reported fault of broker {down}" : $"start broker {down}";
         if (running.Length == 0)
         {
-            return $"start broker {down}";
+            return restore;
         }
 
         var broker = cluster.Cluster.Brokers.First(broker => !broker.IsFenced);
@@ -123,7 +128,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
             .With("--brokers", $"{broker.Host}:{broker.Port}");
         var election = $"{command} elects a replica that may lack records or be empty";
         return down.Length > 0
-            ? $"start broker {down}; if its data is lost, {election}"
+            ? $"{restore}; if its data is lost, {election}"
             : $"a replica on broker {running} is offline, missing or outdated, and that broker logs why; mount or restore its disk and "
                 + $"restart it; if the data is lost, {election}";
     }
@@ -142,6 +147,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
             let needed = int.Parse(minIsr.GetValueOrDefault((topic.Key, MinIsrKey), "1"), CultureInfo.InvariantCulture)
             group topic.Key by (
                 Brokers: $"broker{(missing.Count == 1 ? "" : "s")} {string.Join(", ", missing)}",
+                AreImpaired: missing.Count > 0 && missing.TrueForAll(ImpairedBrokers.Contains),
                 UnmetMinIsr: topic.Any(each => each.Isr.Count < Math.Min(needed, each.Replicas.Count)) ? needed : 0
             );
         return causes
@@ -151,7 +157,7 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
                 $"{Wording.List(cause, MaxListed)} {(cause.Count() == 1 ? "is" : "are")} under-replicated: "
                     + $"the ISR lacks {cause.Key.Brokers}"
                     + (cause.Key.UnmetMinIsr > 0 ? $", and writes with acks=all fail because {MinIsrKey} is {cause.Key.UnmetMinIsr}" : "")
-                    + "; start the brokers that are down, or wait until they catch up"
+                    + (cause.Key.AreImpaired ? "; the replicas catch up after the reported fault has ended" : "; start the brokers that are down, or wait until they catch up")
             )
             {
                 IsOutage = cause.Key.UnmetMinIsr > 0,

@@ -109,11 +109,23 @@ internal static class BrokerPages
             );
         }
 
+        int GetMinIsr(string topic) => int.Parse(minIsr[(topic, MinIsrKey)], CultureInfo.InvariantCulture);
+        var running = (await visit.RequireBrokersAsync()).Brokers.Where(each => !each.IsFenced);
+        var reports = await visit.ReadAsync(new("the damaged replicas", ClusterReads.DescribeCluster), token =>
+            ConditionReport.ReadAsync(running, visit.Admin.Core.Settings, visit.PartialTime / 2, token)
+        );
         List<string> reasons =
         [
             .. StopCheck.CheckQuorum([broker.Id], quorum) is { } problem ? [problem] : (string[])[],
-            .. StopCheck.CheckPartitions([broker.Id], topics, topic => int.Parse(minIsr[(topic, MinIsrKey)], CultureInfo.InvariantCulture)),
+            .. StopCheck.CheckPartitions([broker.Id], topics, GetMinIsr),
+            .. StopCheck.CheckDamage([broker.Id], topics, GetMinIsr, reports ?? []),
         ];
+        var unknown = reports is null ? "the brokers have not listed their damaged replicas" : StopCheck.FindUnknownDamage([broker.Id], topics, reports);
+        if (reasons.Count == 0 && unknown is not null)
+        {
+            return new Notice(Tone.Neutral, "It is unknown whether this broker can stop") { Items = [unknown] };
+        }
+
         var notice =
             reasons.Count == 0
                 ? new Notice(

@@ -33,6 +33,7 @@ internal static class OverviewPage
             "Overview",
             [
                 DescribeHealth(health.Result, cluster.Result),
+                ListIncidents(health.Result),
                 CreateTiles(cluster.Result, health.Result, visible, summary.Result, dirs.Result),
                 visible.Count > 0
                     ? null
@@ -80,6 +81,13 @@ internal static class OverviewPage
                 : new Notice(problems[0].IsOutage ? Tone.Danger : Tone.Warning, $"The checks found {Plural.Format(count, "problem")}");
         string[] others = problems.Count > MaxRows ? ["'barnabas doctor' lists the others."] : [];
         return notice with { Items = [.. problems.Take(MaxRows).Select(finding => finding.Message), .. others] };
+    }
+
+    private static Notice? ListIncidents(List<Finding>? findings)
+    {
+        var ended = findings?.Where(finding => finding.HasEnded).Select(finding => finding.Message).ToList() ?? [];
+        string[] others = ended.Count > MaxRows ? ["'barnabas doctor' lists the others."] : [];
+        return ended.Count == 0 ? null : new Notice(Tone.Neutral, "Faults that have ended") { Items = [.. ended.Take(MaxRows), .. others] };
     }
 
     private static Tiles CreateTiles(

@@ -9,6 +9,8 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Topics;
 
+using ConfigTable = Barnabas.Broker.Config.ConfigTable;
+
 namespace Barnabas.App.Commands.Administration;
 
 /// <summary><c>barnabas config</c>: shows and changes dynamic configuration. Stateless.</summary>
@@ -142,7 +144,14 @@ internal static class ConfigCommands
     public static async Task ExecuteAsync(Admin admin, ConfigPlan plan, CancellationToken cancellationToken)
     {
         var before = await DescribeAsync(admin, plan.Resource, cancellationToken).ConfigureAwait(false);
-        await CheckKeysAsync(admin, plan.Resource, before, plan.Values.Keys, cancellationToken).ConfigureAwait(false);
+        var misspelled = plan.Values.Keys.Select(key => (Key: key, Nearest: FindIntendedKey(plan.Resource, key))).Where(each => each.Nearest is not null).ToList();
+        var others = plan.Values.Keys.Except(misspelled.Select(each => each.Key));
+        await CheckKeysAsync(admin, plan.Resource, before, others, cancellationToken).ConfigureAwait(false);
+        PlanOutput.Warn([
+            .. misspelled
+                .Where(each => plan.Values[each.Key] is not null)
+                .Select(each => $"unknown configuration key {each.Key} has no effect; did you mean {each.Nearest}?"),
+        ]);
         PlanOutput.Warn(plan.Warnings);
         await plan.ExecuteAsync(admin, cancellationToken).ConfigureAwait(false);
         var table = new Table("setting", "from", "to");
@@ -202,6 +211,12 @@ internal static class ConfigCommands
         }
     }
 
+    // Brokers list Barnabas's keys only while they are set. A similar key is still accepted, because a newer broker may know it.
+    private static string? FindIntendedKey(ConfigResource resource, string key) =>
+        resource.Kind == ConfigKind.Broker && ConfigTable.Broker.Find(key) is null
+            ? NearestName.Find(key, ConfigTable.Broker.Keys.Where(known => known.IsBarnabasSpecific).Select(known => known.Name))
+            : null;
+
     /// <summary>
     /// Rejects unknown keys that look like a misspelled known key. Other unknown keys may belong to a plugin, so the cluster validates
     /// them.
@@ -216,6 +231,7 @@ internal static class ConfigCommands
     {
         var known = settings.Select(setting => setting.Name).ToHashSet();
         var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeyPrefix, StringComparison.Ordinal)).ToList();
+        unknown.RemoveAll(key => resource.Kind == ConfigKind.Broker && ConfigTable.Broker.Find(key) is { IsBarnabasSpecific: true });
         if (unknown.Count > 0 && resource == ConfigResource.AllBrokers)
         {
             // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.

@@ -116,6 +116,8 @@ internal static class CanStopCommand
     {
         var first = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
         var metadata = first.Metadata;
+        var running = metadata.Brokers.Select(broker => new BrokerInfo(broker.NodeId, broker.Host, broker.Port, null, IsFenced: false));
+        var reading = ConditionReport.ReadAsync(running, probe.Settings, Timeout / 2, CancellationToken.None);
         var stopping = metadata.Brokers.Where(broker => nodes.Contains(broker.NodeId));
         var own = await Task.WhenAll(stopping.Select(broker => TryOwnViewAsync(new(broker.Host, broker.Port), probe, cancellationToken)))
             .ConfigureAwait(false);
@@ -138,7 +140,15 @@ internal static class CanStopCommand
             .. views.SelectMany(view => StopCheck.CheckPartitions(nodes, view.Topics, topic => view.MinIsr[topic])).Distinct(),
             .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
-        return (problems, views.Exists(view => StopCheck.CanImprove(nodes, view.Topics, topic => view.MinIsr[topic], quorum)));
+        var reports = await reading.ConfigureAwait(false);
+        List<string> damage = [.. StopCheck.CheckDamage(nodes, first.Topics, topic => first.MinIsr[topic], reports)];
+        problems.AddRange(damage);
+        if (problems.Count == 0 && StopCheck.FindUnknownDamage(nodes, first.Topics, reports) is { } reason)
+        {
+            throw new IOException(reason);
+        }
+
+        return (problems, damage.Count > 0 || views.Exists(view => StopCheck.CanImprove(nodes, view.Topics, topic => view.MinIsr[topic], quorum)));
     }
 
     // A broker that is cut off from the controller still lists itself in the ISRs. So a broker that stops is asked too, because

@@ -61,6 +61,9 @@ internal sealed class NodeProbe
     /// <summary>The bootstrap servers.</summary>
     public IReadOnlyList<BrokerAddress> Servers => _settings.Bootstrap;
 
+    /// <summary>The security settings of the connections.</summary>
+    public ConnectionSettings Settings => _settings;
+
     /// <summary>Whether the probe uses neither TLS nor SASL.</summary>
     public bool IsPlaintext => _settings is { Tls: null, Sasl: null };
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base.Failures;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
@@ -64,6 +65,9 @@ internal sealed record BrokerMetricsDependencies(
 {
     /// <summary>Returns the number of logs that wait for their recovery.</summary>
     public required Func<int> CountRecovering { get; init; }
+
+    /// <summary>The broker's current and recent faults.</summary>
+    public required ConditionHistory Conditions { get; init; }
 
     public required BrokerShares Shares { get; init; }
 
@@ -163,6 +167,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         [
             text => TrafficFamilies.Write(text, topics, all),
             text => WriteReplicas(text, broker, partitions, led),
+            text => ConditionFamily.Write(text, broker.Conditions),
             text => WriteJournals(text, broker.Journals),
             .. PartitionFamilies.ReplicaMetrics.Select(family => new Action<PrometheusText>(text =>
                 family.Write(text, partitions, p => p.Labels)

@@ -2,6 +2,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
@@ -21,6 +22,7 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// <param name="Clock">The broker's clock.</param>
 /// <param name="Log">The broker's log.</param>
 /// <param name="Failures">The node's contained failures.</param>
+/// <param name="Conditions">The broker's current and recent faults.</param>
 internal sealed record StatisticsSources(
     NetworkServer Network,
     ReplicaTable Replicas,
@@ -30,7 +32,8 @@ internal sealed record StatisticsSources(
     ILoopHost Background,
     IClock Clock,
     OperatorLog Log,
-    ContainedFailures Failures
+    ContainedFailures Failures,
+    ConditionHistory Conditions
 )
 {
     public MetadataImage Image => Groups.Image;

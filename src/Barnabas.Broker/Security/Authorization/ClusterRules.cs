@@ -13,7 +13,7 @@ internal static class ClusterRules
     {
         var error = (StatisticsKind)request.Kind switch
         {
-            StatisticsKind.NodeHistory or StatisticsKind.Failures when !permissions.Authorize(AclOperationCode.Describe) =>
+            StatisticsKind.NodeHistory or StatisticsKind.Failures or StatisticsKind.Conditions when !permissions.Authorize(AclOperationCode.Describe) =>
                 ErrorCode.ClusterAuthorizationFailed,
             StatisticsKind.TopicHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, request.Name) =>
                 ErrorCode.TopicAuthorizationFailed,

@@ -8,6 +8,7 @@ public sealed class DirectoryFreeSpace
 {
     private long _availableBytes = long.MaxValue;
     private long _written;
+    private long _freeBytes;
     private int _isMeasurementRequested;
     private bool _isFull;
 
@@ -16,6 +17,13 @@ public sealed class DirectoryFreeSpace
 
     /// <summary>Whether even the reserve is used up, so that no partition can be created. Thread-safe.</summary>
     public bool IsFull => Volatile.Read(ref _isFull);
+
+    /// <summary>The free space at the last measurement, including the reserve. Thread-safe.</summary>
+    public long FreeBytes
+    {
+        get => Volatile.Read(ref _freeBytes);
+        internal set => Volatile.Write(ref _freeBytes, value);
+    }
 
     /// <summary>Called to request an early measurement after many writes. Set once; called on any thread.</summary>
     internal Action? MeasureSoon { get; set; }

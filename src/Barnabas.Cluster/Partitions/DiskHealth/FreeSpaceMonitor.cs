@@ -37,6 +37,7 @@ public sealed class FreeSpaceMonitor(LogDirectory files, DirectoryFreeSpace free
         // admit one more batch.
         var needed = _isRejecting || !hadSpace ? Math.Max(ResumeBytes, reserve + (reserve / 8)) : reserve;
         var isRejecting = free < needed;
+        freeSpace.FreeBytes = free;
         freeSpace.OnMeasured(
             isRejecting ? 0
                 : reserve == 0 ? long.MaxValue

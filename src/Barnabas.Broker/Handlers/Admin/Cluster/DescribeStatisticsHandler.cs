@@ -13,7 +13,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
 /// <summary>
-/// Returns this broker's history, rates, lag, connections, mirrors, tiers or failures to a client, or unread records to another broker.
+/// Returns this broker's history, rates, lag, connections, mirrors, tiers, failures or conditions to a client, or unread records to
+/// another broker.
 /// </summary>
 /// <param name="statistics">The broker's statistics.</param>
 /// <param name="mirrors">The broker's mirrors.</param>
@@ -71,6 +72,9 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 break;
             case StatisticsKind.Failures:
                 Respond(AddFailures(new()));
+                break;
+            case StatisticsKind.Conditions:
+                Respond(statistics.Sources.Conditions.Describe());
                 break;
             case StatisticsKind.Registry:
                 Respond(new() { RegistryPort = schemas.RegistryPort, HasSchemas = schemas.Source is not null });

@@ -1,0 +1,95 @@
+using System.Collections.Immutable;
+using Barnabas.Broker.Features;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Healing;
+
+/// <summary>
+/// Finds lost brokers and unclean elections in the metadata. Every broker reports them, because the affected node may have restarted by the
+/// time that an operator looks. Owned by the metadata loop; any thread may list the conditions.
+/// </summary>
+internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : BrokerFeature
+{
+    private volatile ImmutableSortedSet<int> _lost = [];
+
+    /// <inheritdoc/>
+    public override void OnMetadata(MetadataDelta delta)
+    {
+        if (delta.BrokersChanged)
+        {
+            UpdateLost(delta.Before, delta.After);
+        }
+
+        var elections =
+            from id in delta.ChangedTopics
+            let before = delta.Before.Topics.Find(id)
+            let after = delta.After.Topics.Find(id)
+            where before is not null && after is not null
+            from index in Enumerable.Range(0, Math.Min(before.Partitions.Length, after.Partitions.Length))
+            where IsUnclean(before.Partitions[index], after.Partitions[index])
+            select DescribeElection(after, index);
+        foreach (var election in elections.Take(ConditionHistory.MaxPerKind))
+        {
+            history.Record(election);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void ListConditions(List<Condition> conditions) =>
+        conditions.AddRange(
+            _lost.Select(id => new Condition(ConditionKind.PeerLost, $"broker {id}")
+            {
+                PeerId = id,
+                Cause = $"broker {id} has crashed, hangs or is cut off",
+                PastCause = $"broker {id} had crashed, hung or was cut off",
+                Action = "the controller fenced the broker, so other in-sync replicas took over",
+                Remedy = "check that broker's process, disks and network",
+                FollowUp = "read that broker's log, unless another note names the cause",
+            })
+        );
+
+    // One delta can contain both an election and the end of the leader's recovery.
+    private static bool IsUnclean(PartitionImage before, PartitionImage after) =>
+        after.Leader != PartitionImage.NoLeader && (before.HasNoCompleteReplica || (after.IsRecovering && !before.IsRecovering));
+
+    private static Condition DescribeElection(TopicImage topic, int index)
+    {
+        var (name, partition) = ($"{topic.Name}-{index}", topic.Partitions[index]);
+        var cause = partition.IsReelected ? $"all replicas of {name} had crashed" : $"{name} had no available in-sync replica";
+        return new(ConditionKind.UncleanElection, name)
+        {
+            Topic = topic.Name,
+            Partition = index,
+            Severity = ConditionSeverity.Critical,
+            Cause = cause,
+            PastCause = cause,
+            Action = $"the controller elected broker {partition.Leader}, which may lack "
+                + (partition.IsReelected ? "records that were not flushed" : "acknowledged records"),
+            Remedy = "",
+            FollowUp = partition.IsReelected ? "if hosts lost power, check for lost records" : "check for lost records",
+        };
+    }
+
+    private void UpdateLost(MetadataImage before, MetadataImage after)
+    {
+        var lost = after
+            .Brokers.Values.Where(broker =>
+                broker.IsFenced
+                && broker.Id != nodeId
+                && (
+                    _lost.Contains(broker.Id)
+                    || (!broker.IsInControlledShutdown && before.Brokers.Find(broker.Id) is { IsFenced: false, IsInControlledShutdown: false })
+                )
+            )
+            .Select(broker => broker.Id)
+            .ToImmutableSortedSet();
+        if (!lost.SetEquals(_lost))
+        {
+            // The first refresh dates the end of a loss, and the second its start.
+            history.Refresh();
+            _lost = lost;
+            history.Refresh();
+        }
+    }
+}
