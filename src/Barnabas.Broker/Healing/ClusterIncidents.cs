@@ -41,11 +41,11 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
             _lost.Select(id => new Condition(ConditionKind.PeerLost, $"broker {id}")
             {
                 PeerId = id,
-                Cause = $"broker {id} has crashed, hangs or is cut off",
-                PastCause = $"broker {id} had crashed, hung or was cut off",
+                Cause = $"broker {id} is down, hangs or is cut off",
+                PastCause = $"broker {id} was down, hung or was cut off",
                 Action = "the controller fenced the broker, so other in-sync replicas took over",
                 Remedy = "check that broker's process, disks and network",
-                FollowUp = "read that broker's log, unless another note names the cause",
+                FollowUp = "read that broker's log, unless you stopped it or another note names the cause",
             })
         );
 
@@ -64,13 +64,15 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
             Severity = ConditionSeverity.Critical,
             Cause = cause,
             PastCause = cause,
-            Action = $"the controller elected broker {partition.Leader}, which may lack "
+            Action =
+                $"the controller elected broker {partition.Leader}, which may lack "
                 + (partition.IsReelected ? "records that were not flushed" : "acknowledged records"),
             Remedy = "",
             FollowUp = partition.IsReelected ? "if hosts lost power, check for lost records" : "check for lost records",
         };
     }
 
+    // A broker that leads nothing is also fenced directly when it shuts down cleanly.
     private void UpdateLost(MetadataImage before, MetadataImage after)
     {
         var lost = after
@@ -79,7 +81,10 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
                 && broker.Id != nodeId
                 && (
                     _lost.Contains(broker.Id)
-                    || (!broker.IsInControlledShutdown && before.Brokers.Find(broker.Id) is { IsFenced: false, IsInControlledShutdown: false })
+                    || (
+                        !broker.IsInControlledShutdown
+                        && before.Brokers.Find(broker.Id) is { IsFenced: false, IsInControlledShutdown: false }
+                    )
                 )
             )
             .Select(broker => broker.Id)

@@ -25,16 +25,22 @@ internal sealed class HealingConditions(BrokerContext broker)
         var free = $"has {directory.Health.FreeSpace.FreeBytes >> 20} MiB free";
         var (kind, present, past, remedy) = cause switch
         {
-            Impairment.LowSpace => (ConditionKind.DiskLowSpace, $"{free}, which is its reserve", "was down to its reserve", AddSpace),
+            Impairment.LowSpace => (ConditionKind.DiskLowSpace, $"{free} and is down to its reserve", "was down to its reserve", AddSpace),
             Impairment.Full => (ConditionKind.DiskFull, $"{free}, so it is full", "was full", AddSpace),
             Impairment.Slow => (ConditionKind.DiskSlow, "is slow: most writes take over 250 ms", "was slow", CheckDisk),
-            _ => (ConditionKind.DiskHung, "hangs, or one of the broker's threads does", "hung, or one of the broker's threads did", CheckDisk),
+            _ => (
+                ConditionKind.DiskHung,
+                "hangs, or one of the broker's threads does",
+                "hung, or one of the broker's threads did",
+                CheckDisk
+            ),
         };
         var image = broker.Metadata.Image;
         var leads = broker
             .Replicas.Table.Snapshot(directory.Health)
             .Any(replica =>
-                cause.Affects(replica.Partition.Topic) && image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.Leader == Id
+                cause.Affects(replica.Partition.Topic)
+                && image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.Leader == Id
             );
         var name = $"log directory {directory.Files.Path} of broker {Id}";
         return new(kind, directory.Files.Path)

@@ -52,6 +52,7 @@ internal sealed class HealthMonitor
     private int[] _lostFollowers = [],
         _removedFollowers = [];
     private long _nowMs;
+    private bool _wasIsolated;
     private volatile NodeCondition _condition;
     private volatile List<Condition> _conditions = [];
 
@@ -162,7 +163,7 @@ internal sealed class HealthMonitor
         [
             .. from each in _directories
             where each.Held.Cause != Impairment.None && each.Watch.Directory.IsOnline
-            select texts.DescribeDirectory(each.Watch.Directory, each.Held.Cause, each.Held.IsHeld),
+            select texts.DescribeDirectory(each.Watch.Directory, each.Held.Reported.Cause, each.Held.Reported.IsHeld),
             .. _lostFollowers.Select(texts.DescribeLink),
         ];
         if (_connections.IsDisconnected || _dependencies.Transports.Controllers.IsDisconnected)
@@ -170,10 +171,11 @@ internal sealed class HealthMonitor
             conditions.Add(texts.DescribeDisconnection(_connections.IsDisconnected));
         }
 
-        // A broker that hangs also loses its session, and needs some time to renew it, although its links work.
+        // A broker that hangs also loses its session, although its links work.
+        _wasIsolated = !hasSession && (_wasIsolated || _condition == NodeCondition.Isolated);
         if (!hasSession && !conditions.Exists(each => each.Kind is ConditionKind.DiskHung or ConditionKind.Disconnected))
         {
-            conditions.Add(texts.DescribeLostSession(_condition == NodeCondition.Isolated));
+            conditions.Add(texts.DescribeLostSession(_wasIsolated));
         }
 
         var hasFault = conditions.Count + _conditions.Count > 0;

@@ -12,21 +12,28 @@ internal sealed class HeldImpairment(Func<long> getFirstHoldMs)
     private const long MaxHoldMs = 600_000,
         RelapseMs = 1_800_000;
 
+    // After a hang, a healthy directory looks slow until its probes have left the window.
+    private const long HangEchoMs = 10_000;
+
     private long _holdMs,
-        _observedMs;
-    private bool _wasDemoted;
+        _observedMs,
+        _hangEchoUntilMs;
+    private bool _wasDemoted,
+        _isAbsent;
 
     /// <summary>The impairment to report.</summary>
     public Impairment Cause { get; private set; }
 
-    /// <summary>Whether the fault was absent at the last observation, so that only its demotion lasts.</summary>
-    public bool IsHeld { get; private set; }
+    /// <summary>What the operator is told: the cause, and whether it has ended, so that only its demotion lasts.</summary>
+    public (Impairment Cause, bool IsHeld) Reported =>
+        Cause == Impairment.Slow && _observedMs < _hangEchoUntilMs ? (Impairment.Hung, true) : (Cause, _isAbsent);
 
     /// <summary>Applies an observation at a monotonic time. An impairment that has caused no demotion ends immediately.</summary>
     public void Update(Impairment observed, bool isDemoted, long nowMs)
     {
         _wasDemoted |= isDemoted;
-        IsHeld = observed == Impairment.None;
+        _isAbsent = observed == Impairment.None;
+        _hangEchoUntilMs = observed == Impairment.Hung ? nowMs + HangEchoMs : _hangEchoUntilMs;
         if (observed == Impairment.None)
         {
             Cause = !isDemoted || nowMs - _observedMs >= _holdMs ? Impairment.None : Cause;

@@ -44,10 +44,26 @@ internal sealed class ClusterDiagnosis(Admin admin)
         var cluster = await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
         var addresses = CheckAddressesAsync(cluster, cancellationToken);
         var reading = ConditionReport.ReadAsync(cluster.Brokers, admin.Core.Settings, ReportTimeout, cancellationToken);
-        var quorum = await RunCheckAsync(QuorumDiagnosis.About, () => QuorumDiagnosis.RunAsync(admin, ElectionTimeout, reading, cancellationToken))
+        var quorum = await RunCheckAsync(QuorumDiagnosis.About, () =>
+                QuorumDiagnosis.RunAsync(admin, ElectionTimeout, reading, cancellationToken)
+            )
             .ConfigureAwait(false);
         var hasController = !quorum.Exists(finding => finding.IsOutage);
         var reports = await reading.ConfigureAwait(false);
+        if (!hasController && FindConnectedPeer(reports) is not null)
+        {
+            // If the quorum has failed instead, the last sessions have expired while its check was waiting.
+            reports = await ConditionReport
+                .ReadAsync(cluster.Brokers, admin.Core.Settings, ReportTimeout, cancellationToken)
+                .ConfigureAwait(false);
+            if (cluster.Brokers.FirstOrDefault(broker => broker.Id == FindConnectedPeer(reports)) is { } peer)
+            {
+                var command = new ShellCommand("doctor").With("--brokers", $"{peer.Host}:{peer.Port}");
+                var reason = $"the broker that responded is cut off from them, but broker {peer.Id} is not; run {command}";
+                quorum = [Finding.Unknown(QuorumDiagnosis.About, reason) with { IsOutage = true }];
+            }
+        }
+
         var problems = await addresses.ConfigureAwait(false);
         var unreachable = await DescribeUnreachableAsync(problems, hasController, cancellationToken).ConfigureAwait(false);
         var live = reports
@@ -94,7 +110,10 @@ internal sealed class ClusterDiagnosis(Admin admin)
             ("disks", WithSnapshot(each => CheckDisksAsync(each, reports, cancellationToken))),
             ("failures", () => FailureDiagnosis.RunAsync(admin, cancellationToken)),
             ("versions", () => CheckVersionsAsync(cluster, cancellationToken)),
-            (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each) { ImpairedBrokers = impaired }.RunAsync(cancellationToken))),
+            (
+                TopicDiagnosis.About,
+                WithSnapshot(each => new TopicDiagnosis(admin, each) { ImpairedBrokers = impaired }.RunAsync(cancellationToken))
+            ),
             (ThrottleDiagnosis.About, WithSnapshot(each => ThrottleDiagnosis.RunAsync(admin, each, cancellationToken))),
             (ConfigDiagnosis.About, () => ConfigDiagnosis.RunAsync(admin, cluster, cancellationToken)),
             ("mirrors", () => MirrorDiagnosis.RunAsync(admin, cancellationToken)),
@@ -168,17 +187,45 @@ internal sealed class ClusterDiagnosis(Admin admin)
             .Concat(
                 running
                     .Where(report => !report.GetCurrent(ConditionKind.NoController, ConditionKind.Disconnected).Any())
-                    .Select(report => $"broker {report.BrokerId} is running, but fenced: check its connections to the controllers, and its log")
+                    .Select(report =>
+                        $"broker {report.BrokerId} is running, but fenced: check its connections to the controllers, and its log"
+                    )
             );
     }
+
+    // Returns a broker that has a controller session, if another one has none.
+    private static int? FindConnectedPeer(ConditionReport[] reports) =>
+        reports.Any(report => report.GetCurrent(ConditionKind.NoController).Any())
+            ? reports
+                .FirstOrDefault(report =>
+                    report.Status == ReportStatus.Listed
+                    && !report.GetCurrent(ConditionKind.NoController, ConditionKind.Disconnected, ConditionKind.DiskHung).Any()
+                )
+                ?.BrokerId
+            : null;
 
     private static HashSet<int> FindImpaired(ConditionReport[] reports)
     {
         HashSet<int> impaired = [];
         foreach (var report in reports)
         {
-            impaired.UnionWith(report.GetCurrent(ConditionKind.LinkBroken).Select(link => link.PeerId).Where(peer => reports.Any(other => other.BrokerId == peer && other.HasResponded)));
-            if (report.GetCurrent(ConditionKind.DiskLowSpace, ConditionKind.DiskFull, ConditionKind.DiskSlow, ConditionKind.DiskHung, ConditionKind.NoController).Any())
+            impaired.UnionWith(
+                report
+                    .GetCurrent(ConditionKind.LinkBroken)
+                    .Select(link => link.PeerId)
+                    .Where(peer => reports.Any(other => other.BrokerId == peer && other.HasResponded))
+            );
+            if (
+                report
+                    .GetCurrent(
+                        ConditionKind.DiskLowSpace,
+                        ConditionKind.DiskFull,
+                        ConditionKind.DiskSlow,
+                        ConditionKind.DiskHung,
+                        ConditionKind.NoController
+                    )
+                    .Any()
+            )
             {
                 impaired.Add(report.BrokerId);
             }
@@ -249,11 +296,18 @@ internal sealed class ClusterDiagnosis(Admin admin)
         }
     }
 
-    private async Task<List<Finding>> CheckDisksAsync(ClusterSnapshot cluster, ConditionReport[] reports, CancellationToken cancellationToken)
+    private async Task<List<Finding>> CheckDisksAsync(
+        ClusterSnapshot cluster,
+        ConditionReport[] reports,
+        CancellationToken cancellationToken
+    )
     {
         var findings = new List<Finding>();
         var reported = reports
-            .SelectMany(report => report.GetCurrent(ConditionKind.DiskLowSpace, ConditionKind.DiskFull), (report, each) => (report.BrokerId, each.Subject))
+            .SelectMany(
+                report => report.GetCurrent(ConditionKind.DiskLowSpace, ConditionKind.DiskFull),
+                (report, each) => (report.BrokerId, each.Subject)
+            )
             .ToHashSet();
         foreach (var dir in cluster.LogDirs.Where(dir => dir.IsFailed || !reported.Contains((dir.Broker, dir.Path))))
         {

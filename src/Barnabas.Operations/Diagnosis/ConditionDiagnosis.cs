@@ -75,7 +75,8 @@ internal static class ConditionDiagnosis
                 ReportStatus.Closed => new(
                     "addresses",
                     $"new connections to {brokers} are closed without a response, usually for lack of file descriptors or because of "
-                        + "max.connections.per.ip: the broker's log names the limit. Until then, the state of disks, topics and groups is unknown"
+                        + "max.connections.per.ip: the broker's log names the limit. Until then, the state of disks, topics and "
+                        + "groups is unknown"
                 )
                 {
                     IsOutage = true,

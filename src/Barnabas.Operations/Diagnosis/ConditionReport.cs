@@ -52,7 +52,10 @@ internal sealed record ConditionReport(int BrokerId, ReportStatus Status, string
         ConnectionSettings settings,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => Task.WhenAll(brokers.Where(broker => broker.Host.Length > 0).Select(broker => ReadAsync(broker, settings, timeout, cancellationToken)));
+    ) =>
+        Task.WhenAll(
+            brokers.Where(broker => broker.Host.Length > 0).Select(broker => ReadAsync(broker, settings, timeout, cancellationToken))
+        );
 
     /// <summary>Returns the current conditions of some kinds.</summary>
     public IEnumerable<Condition> GetCurrent(params ConditionKind[] kinds) =>
@@ -83,7 +86,8 @@ internal sealed record ConditionReport(int BrokerId, ReportStatus Status, string
         {
             return new(broker.Id, ReportStatus.Closed, error.Message);
         }
-        catch (Exception error) when (error is SocketException or AuthenticationException or MalformedException or UnsupportedVersionException)
+        catch (Exception error)
+            when (error is SocketException or AuthenticationException or MalformedException or UnsupportedVersionException)
         {
             return new(broker.Id, ReportStatus.Failed, error.Message);
         }

@@ -30,7 +30,12 @@ internal static class QuorumDiagnosis
     /// <param name="reports">The brokers' conditions, which show the nodes that run.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     /// <exception cref="BarnabasException">The principal may not describe the quorum.</exception>
-    public static async Task<List<Finding>> RunAsync(Admin admin, TimeSpan timeout, Task<ConditionReport[]> reports, CancellationToken cancellationToken)
+    public static async Task<List<Finding>> RunAsync(
+        Admin admin,
+        TimeSpan timeout,
+        Task<ConditionReport[]> reports,
+        CancellationToken cancellationToken
+    )
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -97,9 +102,11 @@ internal static class QuorumDiagnosis
                     new(
                         About,
                         $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: "
-                            + (reports.Any(report => report.BrokerId == voter.Id && report.HasResponded)
-                                ? "it is running, so check its connections to the other controllers, and its log"
-                                : "start it, or check its log if it is running")
+                            + (
+                                reports.Any(report => report.BrokerId == voter.Id && report.HasResponded)
+                                    ? "it is running, so check its connections to the other controllers, and its log"
+                                    : "start it, or check its log if it is running"
+                            )
                     )
                 );
             }

@@ -64,18 +64,22 @@ internal static class StopCheck
                 var losesCopy = intact.Exists(id => nodes.Contains(id) && (remaining == 0 || partition.Isr.Contains(id)));
                 if (damaged.Count > 0 && losesCopy && remaining < needed && !isReported)
                 {
-                    yield return $"{topic.Name}-{partition.Partition} would have {remaining} of the {needed} intact in-sync replicas that it "
-                        + $"needs, because it is damaged on broker {string.Join(" and ", damaged)}";
+                    yield return $"{topic.Name}-{partition.Partition} would have {remaining} of the {needed} intact in-sync replicas "
+                        + $"that it needs, because it is damaged on broker {string.Join(" and ", damaged)}";
                 }
             }
         }
     }
 
     /// <summary>
-    /// Returns why the damage on a remaining in-sync replica of the nodes' partitions is unknown, or null. Apache Kafka and earlier versions
-    /// never report damage, so their replicas count as intact.
+    /// Returns why the damage on a remaining in-sync replica of the nodes' partitions is unknown, or null. Apache Kafka and earlier
+    /// versions never report damage, so their replicas count as intact.
     /// </summary>
-    public static string? FindUnknownDamage(IReadOnlyCollection<int> nodes, IEnumerable<TopicInfo> topics, IEnumerable<ConditionReport> reports)
+    public static string? FindUnknownDamage(
+        IReadOnlyCollection<int> nodes,
+        IEnumerable<TopicInfo> topics,
+        IEnumerable<ConditionReport> reports
+    )
     {
         var needed = topics
             .SelectMany(topic => topic.Partitions)
@@ -86,7 +90,8 @@ internal static class StopCheck
             .Where(report => needed.Contains(report.BrokerId))
             .Select(report =>
                 !report.HasResponded ? $"cannot check broker {report.BrokerId} for damaged replicas: {report.Error}"
-                : report.LimitedKinds.Contains(ConditionKind.ReplicaDamaged) ? $"broker {report.BrokerId} has more damaged replicas than it can list"
+                : report.LimitedKinds.Contains(ConditionKind.ReplicaDamaged)
+                    ? $"broker {report.BrokerId} has more damaged replicas than it can list"
                 : null
             )
             .FirstOrDefault(reason => reason is not null);

@@ -157,7 +157,11 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
                 $"{Wording.List(cause, MaxListed)} {(cause.Count() == 1 ? "is" : "are")} under-replicated: "
                     + $"the ISR lacks {cause.Key.Brokers}"
                     + (cause.Key.UnmetMinIsr > 0 ? $", and writes with acks=all fail because {MinIsrKey} is {cause.Key.UnmetMinIsr}" : "")
-                    + (cause.Key.AreImpaired ? "; the replicas catch up after the reported fault has ended" : "; start the brokers that are down, or wait until they catch up")
+                    + (
+                        cause.Key.AreImpaired
+                            ? "; the replicas catch up after the reported fault has ended"
+                            : "; start the brokers that are down, or wait until they catch up"
+                    )
             )
             {
                 IsOutage = cause.Key.UnmetMinIsr > 0,

@@ -120,7 +120,9 @@ internal static class BrokerPages
             .. StopCheck.CheckPartitions([broker.Id], topics, GetMinIsr),
             .. StopCheck.CheckDamage([broker.Id], topics, GetMinIsr, reports ?? []),
         ];
-        var unknown = reports is null ? "the brokers have not listed their damaged replicas" : StopCheck.FindUnknownDamage([broker.Id], topics, reports);
+        var unknown = reports is null
+            ? "the brokers have not listed their damaged replicas"
+            : StopCheck.FindUnknownDamage([broker.Id], topics, reports);
         if (reasons.Count == 0 && unknown is not null)
         {
             return new Notice(Tone.Neutral, "It is unknown whether this broker can stop") { Items = [unknown] };

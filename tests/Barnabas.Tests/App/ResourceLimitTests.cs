@@ -67,6 +67,8 @@ public sealed class ResourceLimitTests : IDisposable
             "the last partition accepts a record"
         );
         Assert.Equal(ErrorCode.None, first.Produce("small", 0, PartitionServer.Batch("x")).ErrorCode);
+        var report = first.Call<DescribeStatisticsResponse>(new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Conditions }, 0);
+        Assert.Contains(report.Conditions, each => each.Cause.Contains("new connections: out of file descriptors"));
         held.ForEach(client => client.Dispose());
         Polling.Until(
             () =>

@@ -8,7 +8,6 @@ using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Topics;
-
 using ConfigTable = Barnabas.Broker.Config.ConfigTable;
 
 namespace Barnabas.App.Commands.Administration;
@@ -144,7 +143,10 @@ internal static class ConfigCommands
     public static async Task ExecuteAsync(Admin admin, ConfigPlan plan, CancellationToken cancellationToken)
     {
         var before = await DescribeAsync(admin, plan.Resource, cancellationToken).ConfigureAwait(false);
-        var misspelled = plan.Values.Keys.Select(key => (Key: key, Nearest: FindIntendedKey(plan.Resource, key))).Where(each => each.Nearest is not null).ToList();
+        var misspelled = plan
+            .Values.Keys.Select(key => (Key: key, Nearest: FindIntendedKey(plan.Resource, key)))
+            .Where(each => each.Nearest is not null)
+            .ToList();
         var others = plan.Values.Keys.Except(misspelled.Select(each => each.Key));
         await CheckKeysAsync(admin, plan.Resource, before, others, cancellationToken).ConfigureAwait(false);
         PlanOutput.Warn([

@@ -117,6 +117,8 @@ internal static class CanStopCommand
         var first = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
         var metadata = first.Metadata;
         var running = metadata.Brokers.Select(broker => new BrokerInfo(broker.NodeId, broker.Host, broker.Port, null, IsFenced: false));
+
+        // This request has a separate timeout, because a silent broker matters only if it holds a remaining replica.
         var reading = ConditionReport.ReadAsync(running, probe.Settings, Timeout / 2, CancellationToken.None);
         var stopping = metadata.Brokers.Where(broker => nodes.Contains(broker.NodeId));
         var own = await Task.WhenAll(stopping.Select(broker => TryOwnViewAsync(new(broker.Host, broker.Port), probe, cancellationToken)))
@@ -148,7 +150,10 @@ internal static class CanStopCommand
             throw new IOException(reason);
         }
 
-        return (problems, damage.Count > 0 || views.Exists(view => StopCheck.CanImprove(nodes, view.Topics, topic => view.MinIsr[topic], quorum)));
+        return (
+            problems,
+            damage.Count > 0 || views.Exists(view => StopCheck.CanImprove(nodes, view.Topics, topic => view.MinIsr[topic], quorum))
+        );
     }
 
     // A broker that is cut off from the controller still lists itself in the ISRs. So a broker that stops is asked too, because

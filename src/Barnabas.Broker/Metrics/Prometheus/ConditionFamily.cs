@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
-/// <summary>The current conditions of a broker. Those that have ended are omitted, because Prometheus keeps the history. Stateless.</summary>
+/// <summary>The current conditions of a broker. Prometheus itself keeps the history of those that have ended. Stateless.</summary>
 internal static class ConditionFamily
 {
     public static void Write(PrometheusText text, ConditionHistory history)
@@ -23,7 +23,13 @@ internal static class ConditionFamily
             {
                 var severity = each.Severity == (sbyte)ConditionSeverity.Critical ? "critical" : "warning";
                 text.Add(
-                    MetricLabels.Create(("kind", name), ("severity", severity), ("subject", each.Subject), ("action", each.Action), ("remedy", each.Remedy)),
+                    MetricLabels.Create(
+                        ("kind", name),
+                        ("severity", severity),
+                        ("subject", each.Subject),
+                        ("action", each.Action),
+                        ("remedy", each.Remedy)
+                    ),
                     1
                 );
             }

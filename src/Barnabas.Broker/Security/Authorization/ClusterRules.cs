@@ -13,8 +13,9 @@ internal static class ClusterRules
     {
         var error = (StatisticsKind)request.Kind switch
         {
-            StatisticsKind.NodeHistory or StatisticsKind.Failures or StatisticsKind.Conditions when !permissions.Authorize(AclOperationCode.Describe) =>
-                ErrorCode.ClusterAuthorizationFailed,
+            StatisticsKind.NodeHistory
+            or StatisticsKind.Failures
+            or StatisticsKind.Conditions when !permissions.Authorize(AclOperationCode.Describe) => ErrorCode.ClusterAuthorizationFailed,
             StatisticsKind.TopicHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, request.Name) =>
                 ErrorCode.TopicAuthorizationFailed,
             StatisticsKind.GroupHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.Name) =>

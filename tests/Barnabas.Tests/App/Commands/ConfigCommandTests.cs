@@ -42,6 +42,27 @@ public sealed class ConfigCommandTests(CommandShell shell)
         );
     }
 
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Misspelled_Barnabas_key_is_set_with_a_warning_and_does_not_block_the_right_key()
+    {
+        var result = await shell.RunAsync(
+            """
+            set -e
+            barnabas config set broker all barnabas.healing.enabel=true
+            barnabas config set broker all barnabas.healing.enable=true
+            barnabas config unset broker all barnabas.healing.enabel barnabas.healing.enable
+            """
+        );
+        Assert.Equal(
+            (
+                0,
+                "barnabas: warning: unknown configuration key barnabas.healing.enabel has no effect; did you mean barnabas.healing.enable?"
+            ),
+            (result.Code, result.Errors.Trim())
+        );
+    }
+
     [PeerTheory(Need.Linux)]
     [InlineData("set topic near retention.sm=1", "unknown configuration key retention.sm; did you mean retention.ms?")]
     [InlineData("set broker all log.retention.sm=1", "unknown configuration key log.retention.sm; did you mean log.retention.ms?")]

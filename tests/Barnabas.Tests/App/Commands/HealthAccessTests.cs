@@ -18,6 +18,7 @@ public sealed class HealthAccessTests
         var overview = await browser.SignInAsync("guest");
         Assert.Contains("The health of the cluster is unknown", overview.Text);
         Assert.Contains("the state of the disks is unknown: the check needs Describe", overview.Text);
+        Assert.Contains("no report from broker 1: the check needs Describe", overview.Text);
     }
 
     [Fact]

@@ -10,6 +10,18 @@ public sealed class HeldImpairmentTests
     private long _nowMs;
 
     [Fact]
+    public void Slowness_right_after_a_hang_is_reported_as_the_end_of_that_hang()
+    {
+        var held = new HeldImpairment(() => 7_000);
+        held.Update(Impairment.Hung, isDemoted: true, 1_000);
+        Assert.Equal((Impairment.Hung, false), held.Reported);
+        held.Update(Impairment.Slow, isDemoted: true, 4_000);
+        Assert.Equal((Impairment.Hung, true), held.Reported);
+        held.Update(Impairment.Slow, isDemoted: true, 12_000);
+        Assert.Equal((Impairment.Slow, false), held.Reported);
+    }
+
+    [Fact]
     public void Each_relapse_doubles_the_time_until_a_quiet_half_hour()
     {
         Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600], Enumerable.Range(0, 8).Select(_ => MeasureHoldSeconds()).ToList());

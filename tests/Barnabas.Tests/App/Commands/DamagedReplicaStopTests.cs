@@ -1,0 +1,60 @@
+using Barnabas.Client.Administering;
+using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
+
+namespace Barnabas.Tests.App.Commands;
+
+/// <summary>Tests the rules of <c>can-stop</c> for a partition on the brokers 1, 2 and 3. Each digit of an argument is a broker.</summary>
+public sealed class DamagedReplicaStopTests
+{
+    [Theory]
+    [InlineData("123", "3", 1, 2, "1 of the 2")]
+    [InlineData("123", "23", 1, 1, "0 of the 1")]
+    [InlineData("3", "23", 1, 1, "0 of the 1")]
+    [InlineData("123", "3", 3, 2, null)]
+    [InlineData("123", "3", 1, 1, null)]
+    [InlineData("123", "123", 1, 2, null)]
+    [InlineData("12", "2", 1, 2, null)] // The check of the ISR reports this one.
+    public void Damaged_replica_is_no_copy_unless_all_are_damaged(string isr, string damaged, int node, int minIsr, string? expected)
+    {
+        var reports = Parse(damaged)
+            .Select(id => new ConditionReport(id, ReportStatus.Listed)
+            {
+                Conditions =
+                [
+                    new()
+                    {
+                        Kind = (sbyte)ConditionKind.ReplicaDamaged,
+                        Topic = "t",
+                        Partition = 0,
+                        EndedMs = -1,
+                    },
+                ],
+            });
+        var problems = StopCheck.CheckDamage([node], [CreateTopic(isr)], _ => minIsr, reports).ToList();
+        Assert.Equal(expected is null ? 0 : 1, problems.Count);
+        Assert.All(problems, problem => Assert.StartsWith($"t-0 would have {expected} intact in-sync replicas", problem));
+    }
+
+    [Fact]
+    public void Missing_or_truncated_report_of_a_remaining_replica_is_unknown()
+    {
+        string? Find(ConditionReport report) => StopCheck.FindUnknownDamage([1], [CreateTopic("12")], [report]);
+        Assert.Contains("cannot check broker 2", Find(new(2, ReportStatus.Failed)));
+        Assert.Contains("more damaged replicas", Find(new(2, ReportStatus.Listed) { LimitedKinds = [ConditionKind.ReplicaDamaged] }));
+        Assert.Null(Find(new(1, ReportStatus.Failed)));
+        Assert.Null(Find(new(3, ReportStatus.Failed)));
+        Assert.Null(Find(new(2, ReportStatus.NotSupported)));
+    }
+
+    private static List<int> Parse(string digits) => [.. digits.Select(digit => digit - '0')];
+
+    private static TopicInfo CreateTopic(string isr) =>
+        TopicAdmin.ToInfo(
+            new MetadataResponse.MetadataResponseTopic
+            {
+                Name = "t",
+                Partitions = [new() { ReplicaNodes = [1, 2, 3], IsrNodes = Parse(isr) }],
+            }
+        );
+}
