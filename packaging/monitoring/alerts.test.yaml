@@ -109,7 +109,7 @@ tests:
           - exp_labels: { severity: critical, namespace: a, cluster: bad }
             exp_annotations:
               summary: A replica outside the ISR became leader.
-              description: Check for lost records.
+              description: Run barnabas doctor, which names the partitions, and check them for lost records.
   - interval: 1m
     input_series:
       - series: barnabas_mirror_failed{namespace="a",cluster="bad",mirror="east",topic="orders"}
@@ -187,7 +187,7 @@ tests:
           - exp_labels: { severity: warning, namespace: a, cluster: bad }
             exp_annotations:
               summary: A voter does not replicate the metadata log.
-              description: Restart or replace that controller.
+              description: Run barnabas doctor, which names the voter and the commands that restore a lost vote.
   - interval: 1m
     input_series:
       - series: kafka_server_replicamanager_underreplicatedpartitions{namespace="a",cluster="bad"}
@@ -563,3 +563,33 @@ tests:
             exp_annotations:
               summary: Remote reads of the topic events keep failing.
               description: Run barnabas tier status.
+  - interval: 1m
+    input_series:
+      - series: barnabas_condition{namespace="a",cluster="bad",instance="node-0",kind="no_controller",severity="critical",action="none",remedy="repair"}
+        values: 1+0x40
+      - series: barnabas_condition{namespace="a",cluster="bad",instance="node-1",kind="disk_slow",severity="warning",subject="/d",action="moved",remedy="check"}
+        values: 1+0x40
+      - series: barnabas_condition{namespace="a",cluster="bad",instance="node-1",kind="certificate_expiry",severity="critical"}
+        values: 1+0x40
+      - series: barnabas_condition{namespace="a",cluster="bad",instance="node-1",kind="peer_lost",severity="warning"}
+        values: 1+0x40
+      - series: barnabas_condition{namespace="a",cluster="good",instance="node-0",kind="disk_slow"}
+        values: 0+0x40
+    alert_rule_test:
+      - { alertname: BarnabasFaultAffectsClients, eval_time: 0m, exp_alerts: [] }
+      - alertname: BarnabasFaultAffectsClients
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a, cluster: bad, instance: node-0, kind: no_controller, action: none, remedy: repair }
+            exp_annotations:
+              summary: node-0 reports no_controller.
+              description: "Action taken: none. Left to do: repair."
+      - { alertname: BarnabasFaultNeedsRepair, eval_time: 1m, exp_alerts: [] }
+      - alertname: BarnabasFaultNeedsRepair
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, namespace: a, cluster: bad, instance: node-1, kind: disk_slow, subject: /d, action: moved, remedy: check }
+            exp_annotations:
+              summary: node-1 reports disk_slow for /d.
+              description: "Action taken: moved. Left to do: check."

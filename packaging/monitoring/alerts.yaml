@@ -42,12 +42,31 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects writes for lack of space."
           description: Enlarge the volume, or lower the retention.
+      # The kinds that these two rules exclude have other rules.
+      - alert: BarnabasFaultAffectsClients
+        expr: >-
+          max by (namespace, cluster, instance, kind, subject, action, remedy)
+          (barnabas_condition{severity="critical",kind!~"certificate_expiry|disk_low_space|disk_full"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}{{ with $labels.subject }} for {{ . }}{{ end }}."
+          description: "Action taken: {{ $labels.action }}. Left to do: {{ $labels.remedy }}."
+      - alert: BarnabasFaultNeedsRepair
+        expr: >-
+          max by (namespace, cluster, instance, kind, subject, action, remedy)
+          (barnabas_condition{severity="warning",kind!~"certificate_expiry|peer_lost"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}{{ with $labels.subject }} for {{ . }}{{ end }}."
+          description: "Action taken: {{ $labels.action }}. Left to do: {{ $labels.remedy }}."
       - alert: BarnabasUncleanLeaderElection
         expr: time() - max by (namespace, cluster) (max_over_time(barnabas_last_unclean_election_timestamp_seconds[15m]) > 0) < 900
         labels: { severity: critical }
         annotations:
           summary: "A replica outside the ISR became leader."
-          description: Check for lost records.
+          description: Run barnabas doctor, which names the partitions, and check them for lost records.
       - alert: BarnabasMirrorFailed
         expr: max by (namespace, cluster, mirror, topic) (barnabas_mirror_failed) > 0
         labels: { severity: critical }
@@ -81,7 +100,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A voter does not replicate the metadata log."
-          description: Restart or replace that controller.
+          description: Run barnabas doctor, which names the voter and the commands that restore a lost vote.
       - alert: BarnabasUnderReplicatedPartitions
         expr: sum by (namespace, cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 10m
