@@ -38,6 +38,9 @@ public enum ConditionKind : sbyte
 
     /// <summary>The broker's replica lacks records or is corrupt, so it is no complete copy. The topic and the partition are set.</summary>
     ReplicaDamaged,
+
+    /// <summary>The node's metadata log or its snapshot is corrupt or incomplete.</summary>
+    MetadataDamaged,
 }
 
 /// <summary>How urgent a condition is. The numbers are sent to clients.</summary>

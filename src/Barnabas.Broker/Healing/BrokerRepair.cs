@@ -21,7 +21,8 @@ internal sealed class BrokerRepair : BrokerFeature
     // This limit keeps a heartbeat small.
     private const int MaxReported = 5000;
     private const int FetchBytes = 1 << 20,
-        FetchTimeoutMs = 5_000;
+        FetchTimeoutMs = 5_000,
+        FoundHoldMs = 1_000;
 
     private readonly BrokerContext _broker;
     private readonly BrokerLifecycle _lifecycle;
@@ -34,7 +35,8 @@ internal sealed class BrokerRepair : BrokerFeature
         IDisk disk,
         ReplicaDirectories directories,
         BrokerLifecycle lifecycle,
-        BrokerConnections connections
+        BrokerConnections connections,
+        ConditionHistory history
     )
     {
         (_broker, _lifecycle, _connections) = (broker, lifecycle, connections);
@@ -48,6 +50,8 @@ internal sealed class BrokerRepair : BrokerFeature
             GetScrubRate = () => broker.Live.Broker.Long("barnabas.log.scrub.bytes.per.second"),
             Fetch = Fetch,
             Report = message => broker.Log.Warn("healing", message),
+            // A repair can end before anything lists its condition.
+            OnFound = damage => history.Record(Describe(damage), FoundHoldMs),
             OnChanged = ReportDamage,
         };
         foreach (var directory in directories.All)
@@ -63,11 +67,43 @@ internal sealed class BrokerRepair : BrokerFeature
     /// <inheritdoc/>
     public override void OnReplica(Replica replica, bool isPresent) => _directories[replica.Shard.Health].OnReplica(replica);
 
+    /// <inheritdoc/>
+    /// <remarks>One more than the limit shows that the list is incomplete.</remarks>
+    public override void ListConditions(List<Condition> conditions) =>
+        conditions.AddRange(Damage.Take(ConditionHistory.MaxPerKind + 1).Select(Describe));
+
     /// <summary>Ends the repairs. Call it before the logs close.</summary>
     public void Close(Action closed)
     {
         _connections.Close();
         AsyncSteps.RunInSequence([.. _directories.Values.Select(directory => (Action<Action>)directory.Stop)], closed);
+    }
+
+    private Condition Describe(ReplicaDamage damage)
+    {
+        var (partition, range) = (damage.Replica.Partition, damage.First);
+        var name = $"the replica of {partition} on broker {_broker.Config.NodeId}";
+        var records = $"the records from {range.FirstOffset} to {range.NextOffset - 1}";
+        return new(ConditionKind.ReplicaDamaged, $"{partition}")
+        {
+            Topic = partition.Topic,
+            Partition = partition.Partition,
+            Severity = damage.Advice is not null && damage.Replica.State.IsLeader ? ConditionSeverity.Critical : ConditionSeverity.Warning,
+            Cause = $"{name} is damaged: {range}",
+            PastCause = $"{name} was damaged: {records} were {(range.IsMissing ? "missing" : "corrupt")}",
+            Action = damage.State switch
+            {
+                RepairState.Repairing => "the broker began to fetch the damaged segments from an intact copy",
+                RepairState.Copying => "the broker began to copy the whole log from the leader",
+                RepairState.NoIntactCopy => "none, because no reachable replica was intact",
+                RepairState.IsrTooSmall => "none, because the replica must leave the ISR for a new copy, and the ISR could not spare it",
+                RepairState.NoSpace => "none, because the disk had no space for the repair",
+                _ => HealingConditions.Disabled,
+            },
+            Remedy = damage.Advice ?? "wait for the repair",
+            FollowUp =
+                damage.State == RepairState.Copying ? "check the disk, and delete the partition's stray directory" : "check the disk",
+        };
     }
 
     private void Fetch(int brokerId, Replica replica, long offset, Action<PeerBatches> done) =>

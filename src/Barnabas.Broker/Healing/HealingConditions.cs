@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Healing;
 /// </summary>
 internal sealed class HealingConditions(BrokerContext broker)
 {
-    private const string Disabled = "none, because barnabas.healing.enable is false";
+    public const string Disabled = "none, because barnabas.healing.enable is false";
 
     private int Id => broker.Config.NodeId;
 

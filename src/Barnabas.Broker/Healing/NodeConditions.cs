@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Healing;
 
-/// <summary>Reports expiring certificates, damaged replicas and connections that the system could not accept. Immutable.</summary>
+/// <summary>Reports expiring certificates, damaged metadata and connections that the system could not accept. Immutable.</summary>
 /// <param name="broker">The broker.</param>
 /// <param name="tls">Its certificates, or null without TLS.</param>
 /// <param name="history">Receives the events.</param>
@@ -34,6 +34,28 @@ internal sealed class NodeConditions(BrokerContext broker, TlsManager? tls, Cond
             RejectionHoldMs
         );
 
+    /// <summary>Records that the node has found its metadata log damaged. Any thread may call it.</summary>
+    /// <param name="wasSetAside">Whether it has fetched the log again, instead of writing a snapshot.</param>
+    public void OnMetadataDamaged(bool wasSetAside) =>
+        history.Record(
+            new(ConditionKind.MetadataDamaged, "")
+            {
+                Cause = $"the metadata log of node {Id} is damaged",
+                PastCause = $"the metadata log of node {Id} was damaged",
+                Action = (wasSetAside, broker.Live.Broker.IsHealingEnabled) switch
+                {
+                    (true, _) => "the node fetched it again from the controllers",
+                    (_, true) => "the node replaced it with a snapshot",
+                    _ => HealingConditions.Disabled,
+                },
+                Remedy = "set barnabas.healing.enable=true",
+                FollowUp = wasSetAside
+                    ? "check the disk, and delete the files that end in .damaged in __cluster_metadata-0"
+                    : "check the disk",
+            },
+            holdMs: wasSetAside || broker.Live.Broker.IsHealingEnabled ? 0 : ConditionHistory.RetentionMs
+        );
+
     /// <inheritdoc/>
     public override void ListConditions(List<Condition> conditions)
     {
@@ -52,22 +74,5 @@ internal sealed class NodeConditions(BrokerContext broker, TlsManager? tls, Cond
                 }
             );
         }
-
-        // One more than the limit shows that the list is incomplete.
-        conditions.AddRange(
-            broker
-                .Replicas.Table.Snapshot()
-                .Where(replica => replica.IsIncomplete)
-                .Take(ConditionHistory.MaxPerKind + 1)
-                .Select(replica => new Condition(ConditionKind.ReplicaDamaged, $"{replica.Partition}")
-                {
-                    Topic = replica.Partition.Topic,
-                    Partition = replica.Partition.Partition,
-                    Cause = $"the replica of {replica.Partition} on broker {Id} lacks records, because segments are missing",
-                    PastCause = $"the replica of {replica.Partition} on broker {Id} lacked records",
-                    Action = "the broker kept the remaining segments",
-                    Remedy = "see 'When segments are missing' in docs/reference/disk-recovery.md",
-                })
-        );
     }
 }

@@ -226,12 +226,18 @@ internal sealed class BrokerStage
             )
         );
 
-        Repair = new BrokerRepair(_broker, dependencies.Disk, Logs.Directories, lifecycle, CreateConnections());
+        Repair = new BrokerRepair(_broker, dependencies.Disk, Logs.Directories, lifecycle, CreateConnections(), Conditions);
 
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
         _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];
         var nodeConditions = new NodeConditions(_broker, network.Tls, Conditions);
         network.Listeners.Clients.AcceptFailed = nodeConditions.OnAcceptFailed;
+        metadata.Driver.Scrubber.OnDamaged = () => nodeConditions.OnMetadataDamaged(wasSetAside: false);
+        if (metadata.Driver.Node.WasSetAside)
+        {
+            nodeConditions.OnMetadataDamaged(wasSetAside: true);
+        }
+
         _features = [.. _features, nodeConditions, new ClusterIncidents(config.NodeId, Conditions)];
         if (TierSettings.IsEnabled(config))
         {

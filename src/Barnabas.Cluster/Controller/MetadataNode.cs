@@ -55,7 +55,7 @@ public sealed class MetadataNode
             new RaftStart(StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset)
         );
         Damage = new DamagedMetadata(dependencies.Disk, dependencies.LogDirectory);
-        Raft.IsCatchingUp = Damage.IsCatchingUp;
+        Raft.IsCatchingUp = WasSetAside = Damage.IsCatchingUp;
         StateLog = new MetadataStateLog(Raft, Replica);
         var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
         var stateMachine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
@@ -83,6 +83,9 @@ public sealed class MetadataNode
     public QuorumStateFile StateFile { get; }
 
     public DamagedMetadata Damage { get; }
+
+    /// <summary>Whether this node has started without its log, because that was damaged.</summary>
+    public bool WasSetAside { get; }
 
     /// <summary>The records that the controller writes to an empty log.</summary>
     public IReadOnlyList<MetadataRecord> Bootstrap { get; }

@@ -102,6 +102,7 @@ public sealed class DirectoryRepair
         else if (!replica.HasEnded && DamagedRange.List(replica.View) is [var first, ..])
         {
             _repairs.Add(replica, repair = new ReplicaRepair(replica, first, _loop, _steps, _dependencies, this));
+            _dependencies.OnFound(repair.Damage);
             Schedule(repair, delayMs: 0);
             PublishSoon();
         }

@@ -36,6 +36,9 @@ public sealed record RepairDependencies
     /// <summary>Reports a message to the operator.</summary>
     public required Action<string> Report { get; init; }
 
+    /// <summary>Called when a replica turns out to be damaged.</summary>
+    public required Action<ReplicaDamage> OnFound { get; init; }
+
     /// <summary>Called after <see cref="DirectoryRepair.Damage"/> has changed.</summary>
     public required Action OnChanged { get; init; }
 }

@@ -36,13 +36,10 @@ public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairSt
         State switch
         {
             RepairState.NoIntactCopy =>
-                "No reachable replica is intact, so the files stay unchanged. Start all replicas. Otherwise, restore "
-                    + "the segment from a backup, or give up those records with 'barnabas topic trim'",
-            RepairState.IsrTooSmall =>
-                "The replica must leave the ISR to copy the log, and waits until the ISR can spare it. Start all replicas",
-            RepairState.NoSpace =>
-                "The disk has no space for the repair. Free some space, or delete old records with 'barnabas topic trim'",
-            RepairState.Disabled => "Set barnabas.healing.enable=true to repair it",
+                "start all replicas; if none is intact, follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.IsrTooSmall => "start all replicas, because the ISR must spare this one while it copies the log",
+            RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",
+            RepairState.Disabled => "set barnabas.healing.enable=true",
             _ => null,
         };
 }

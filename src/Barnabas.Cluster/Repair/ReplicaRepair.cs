@@ -91,7 +91,7 @@ internal sealed class ReplicaRepair
         if (Damage.Advice is { } advice && Damage.State != _reported)
         {
             _reported = Damage.State;
-            _dependencies.Report($"{_replica.Partition} cannot be repaired yet: {first}. {advice}");
+            _dependencies.Report($"{_replica.Partition} cannot be repaired yet: {first}. To repair it, {advice}");
         }
 
         return state is null ? 0 : Math.Max(Backoff.GetDelayMs(_failures - 1), GetIdleMs(beganUs, state.Value));

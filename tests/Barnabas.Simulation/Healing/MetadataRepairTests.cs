@@ -25,6 +25,9 @@ public sealed class MetadataRepairTests
         Assert.Empty(host.Exits);
         Assert.Equal(damaged, Log.SmallFile.Read(host.Disk, Assert.Single(GetFiles(host).List(".log.damaged"))));
         Assert.False(host.Disk.FileExists($"{Directory}/catching-up"));
+        Assert.True(
+            !host.IsBroker || host.Node!.Broker.Conditions.Describe().Conditions.Exists(each => each.Action.Contains("fetched it again"))
+        );
         host.Stop(isClean: true);
         world.StartAll();
         Assert.DoesNotContain(host.Node!.Warnings, line => line.Contains("fetches the metadata again", StringComparison.Ordinal));

@@ -40,9 +40,11 @@ public sealed class RepairTests
         cluster.World.Require(() => cluster.Partition.Isr.Length == 3, "the follower is in sync");
         var epoch = cluster.Partition.PartitionEpoch;
         cluster.AssertRepaired(original);
-        cluster.World.RunFor(1000);
+        cluster.World.RunFor(2000);
         Assert.Equal(epoch, cluster.Partition.PartitionEpoch);
         Assert.True(cluster.HasWarned(3, "t-0 is repaired"));
+        var note = Assert.Single(cluster[3].Node!.Broker.Conditions.Describe().Conditions, each => each.Topic == "t");
+        Assert.Equal($"the replica of t-0 on broker 3 was damaged: the records from {offset} to {offset} were corrupt", note.Cause);
         Assert.EndsWith($"{offset / 5 * 5}.log.deleted", Assert.Single(cluster.GetFiles(3).List(".log.deleted")));
     }
 
@@ -142,7 +144,9 @@ public sealed class RepairTests
         Assert.Same(before, cluster.Partition);
         Assert.Equal((3, ErrorCode.CorruptMessage, ErrorCode.None), (before.Isr.Length, cluster.Fetch(12).Error, cluster.Fetch(13).Error));
         Assert.All([1, 2, 3], id => Assert.Equal(damaged, cluster.GetFiles(id).Bytes));
-        Assert.All([1, 2, 3], id => Assert.True(cluster.HasWarned(id, "12 to 12 are corrupt. No reachable replica is intact")));
+        Assert.All([1, 2, 3], id => Assert.True(cluster.HasWarned(id, "12 to 12 are corrupt. To repair it, start all replicas")));
+        var condition = Assert.Single(cluster[2].Node!.Broker.Conditions.Describe().Conditions, each => each.Topic == "t");
+        Assert.Equal((-1, "none, because no reachable replica was intact"), (condition.EndedMs, condition.Action));
         cluster.Write(1);
     }
 
@@ -183,7 +187,7 @@ public sealed class RepairTests
         cluster.Fetch(12);
         cluster.World.RunFor(15_000);
         Assert.Same(before, cluster.Partition);
-        Assert.True(cluster.IsDamaged(1) && cluster.HasWarned(1, "Set barnabas.healing.enable=true"));
+        Assert.True(cluster.IsDamaged(1) && cluster.HasWarned(1, "set barnabas.healing.enable=true"));
     }
 
     [Fact]
@@ -195,7 +199,7 @@ public sealed class RepairTests
         cluster.World.RunFor(6_000);
         cluster.GetFiles(1).Flip(12);
         Assert.Equal(original, cluster.Consume());
-        cluster.World.Require(() => cluster.HasWarned(1, "no space for the repair"), "the lack of space is reported");
+        cluster.World.Require(() => cluster.HasWarned(1, "free some disk space"), "the lack of space is reported");
         Assert.True(cluster.IsDamaged(1) && cluster.Partition.Leader != 1);
         cluster[1].Disk.FreeBytes = long.MaxValue / 4;
         cluster.AssertRepaired(original);
@@ -233,7 +237,7 @@ public sealed class RepairTests
         cluster.GetFiles(1).Flip(12);
         Assert.Equal(original, cluster.Consume());
         cluster.World.RunFor(20_000, () => cluster.Partition.Isr.Length < 2);
-        Assert.True(cluster.Partition.Isr.Length == 2 && cluster.HasWarned(1, "waits until the ISR can spare it"));
+        Assert.True(cluster.Partition.Isr.Length == 2 && cluster.HasWarned(1, "the ISR must spare this one"));
         cluster.World.OpenAll();
         cluster.AssertRepaired(original);
     }

@@ -31,6 +31,9 @@ internal sealed class MetadataScrubber
         _timer = new LoopTimer(context.Loop, Begin);
     }
 
+    /// <summary>Called on the metadata loop when a check finds damage.</summary>
+    public Action? OnDamaged { get; set; }
+
     /// <summary>Schedules the first check. The startup has just read the files.</summary>
     public void Start() => _timer.Set(IntervalMs);
 
@@ -110,6 +113,11 @@ internal sealed class MetadataScrubber
         }
 
         _reported = damage;
+        if (damage is not null)
+        {
+            OnDamaged?.Invoke();
+        }
+
         if (damage is not null && isEnabled)
         {
             _snapshots.ReplaceFiles();

@@ -31,7 +31,9 @@ public sealed class MissingSegmentTests : IAsyncDisposable
 
     private string Address => $"127.0.0.1:{_controller.Port}";
 
-    private bool HasNoSpace => _leader.Log.Contains("has no space", StringComparison.Ordinal);
+    private bool HasNoSpace =>
+        _leader.Log.Contains("has no space", StringComparison.Ordinal)
+        || _leader.Log.Contains("free some disk space", StringComparison.Ordinal);
 
     public async ValueTask DisposeAsync()
     {
