@@ -169,6 +169,9 @@ public sealed class PartitionLog
     /// <summary>Replaces damaged segments. Owner only.</summary>
     public LogRepair Repair => _repair ??= new LogRepair(this, _backlog);
 
+    /// <summary>The number of producers that have state. Any thread may read it, and then gets an estimate.</summary>
+    public int ProducerCount => _producers.Count;
+
     internal ProducerStates Producers => _producers;
 
     internal LeaderEpochs Epochs => _epochs;
@@ -492,6 +495,12 @@ public sealed class PartitionLog
 
     /// <summary>Removes producers that have been idle for <c>producer.id.expiration.ms</c>. Call it periodically.</summary>
     public void ExpireProducers(long nowMs) => _producers.Expire(nowMs, Config.ProducerIdExpirationMs);
+
+    /// <summary>
+    /// Notes the log's position, and optionally evicts the producers without an open transaction that these notes show to be idle. Call it
+    /// periodically. Returns whether so many were evicted that the log should <see cref="Roll"/>.
+    /// </summary>
+    public bool SweepProducers(long nowUs, long minIdleUs, bool evicts) => _producers.Sweep(_highWatermark, nowUs, minIdleUs, evicts);
 
     /// <summary>
     /// Forgets all producers once the log has reached its <see cref="ProducerReset"/>, and rolls, so that the empty producer snapshot there

@@ -1,6 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Features;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.ShareState;
 
@@ -25,7 +26,8 @@ internal sealed class BrokerCoordinators : BrokerFeature
         {
             ShareState = ShareState.Send,
             Progress = message => broker.Log.Info("groups", message),
-            IsLowOnMemory = dependencies.IsLowOnMemory,
+            Budget = dependencies.Budgets[ClientStateKind.Groups],
+            MemberBudget = dependencies.Budgets[ClientStateKind.Members],
             HasValidSession = dependencies.HasValidSession,
         };
         Transactions = new TransactionCoordinators(
@@ -43,7 +45,7 @@ internal sealed class BrokerCoordinators : BrokerFeature
         )
         {
             Progress = message => broker.Log.Info("transactions", message),
-            IsLowOnMemory = dependencies.IsLowOnMemory,
+            Budget = dependencies.Budgets[ClientStateKind.TransactionalIds],
             HasValidSession = dependencies.HasValidSession,
         };
         Verifier = new TransactionVerifier(
@@ -98,7 +100,7 @@ internal sealed class BrokerCoordinators : BrokerFeature
         )
         {
             Progress = message => broker.Log.Info("shares", message),
-            IsLowOnMemory = dependencies.IsLowOnMemory,
+            Budget = dependencies.Budgets[ClientStateKind.ShareState],
             HasValidSession = dependencies.HasValidSession,
         };
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Budgets;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
@@ -16,8 +17,7 @@ internal sealed record BrokerCoordinatorsDependencies
 
     public required Randomness Randomness { get; init; }
 
-    /// <summary>Returns whether the process is low on memory, in which case coordinators reject new groups.</summary>
-    public required Func<bool> IsLowOnMemory { get; init; }
+    public required BrokerBudgets Budgets { get; init; }
 
     /// <summary>Returns false once the broker's session may have expired, so that other brokers may lead its partitions.</summary>
     public required Func<bool> HasValidSession { get; init; }

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
@@ -51,6 +52,9 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     /// <summary>Whether streams groups are enabled, both by <c>streams.version</c> and by the configuration.</summary>
     public bool IsStreamsProtocolEnabled => Config.OffersStreamsProtocol && Image.Features.GetLevel(SupportedFeatures.StreamsVersion) > 0;
 
+    /// <summary>The budget of members and pending offsets, or null if they are unlimited.</summary>
+    public StateBudget? MemberBudget { get; init; }
+
     /// <summary>Reaches the share coordinators. By default, they are unavailable.</summary>
     public ShareStateSender ShareState { get; init; } = GroupCoordinator.NoShareState;
 
@@ -75,8 +79,6 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         }
     }
 
-    private protected override bool Contains(GroupCoordinator stateMachine, string name) => stateMachine.Contains(name);
-
     private protected override PartitionStateMachine<GroupCoordinator, GroupRecord> Create(Replica replica, StateMachineErrors errors)
     {
         // Each partition has its own random number generator, so that the IDs generated in one partition do not depend on another.
@@ -92,8 +94,9 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         )
         {
             Progress = Progress,
+            Meter = CreateMeter(replica, coordinator.Measure, MemberBudget),
         };
-        coordinator.Attach(operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs));
+        coordinator.Attach(stateMachine.Submit);
         return stateMachine;
     }
 }

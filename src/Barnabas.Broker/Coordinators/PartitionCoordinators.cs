@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.StateMachines;
@@ -41,11 +42,8 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     /// <summary>Logs the progress of a coordinator that is slow to load. Called on any thread.</summary>
     public Action<string> Progress { get; init; } = static _ => { };
 
-    /// <summary>
-    /// Returns whether the process is low on memory. New groups and transactional IDs are then rejected, while existing ones continue.
-    /// Called on any thread.
-    /// </summary>
-    public Func<bool> IsLowOnMemory { get; init; } = static () => false;
+    /// <summary>The budget of the state that outlasts the clients, or null if it is unlimited.</summary>
+    public StateBudget? Budget { get; init; }
 
     /// <summary>
     /// Returns false once the broker's session with the controller may have expired. Another broker may then be the coordinator, so
@@ -94,10 +92,6 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         {
             submitted?.Invoke();
         }
-        else if (IsLowOnMemory())
-        {
-            replica.Shard.Loop.PostOrRun(new ActionTask(() => SubmitIfKnown(name, replica, operation, submitted)));
-        }
         else
         {
             Submit(replica, operation, submitted);
@@ -114,7 +108,7 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         replica.Shard.Loop.CheckOwned();
         if (FindCoordinator(replica) is { } stateMachine)
         {
-            stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs);
+            stateMachine.Submit(operation);
         }
         else
         {
@@ -163,27 +157,9 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         return leaders;
     }
 
-    // Used when memory is low. Rejects a group or transactional ID that the coordinator does not know yet, with an error that clients
-    // retry.
-    private void SubmitIfKnown(string name, Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted)
-    {
-        if (
-            FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine
-            && !Contains(stateMachine.Host.StateMachine, name)
-        )
-        {
-            operation.Finish(ErrorCode.CoordinatorLoadInProgress);
-        }
-        else
-        {
-            SubmitOnShard(replica, operation);
-        }
-
-        submitted?.Invoke();
-    }
-
-    /// <summary>Returns whether the coordinator has state for this key. Called on its shard.</summary>
-    private protected abstract bool Contains(TStateMachine stateMachine, string name);
+    /// <summary>Creates the meter of a partition, or returns null without a budget. Called on the partition's shard.</summary>
+    private protected CoordinatorMeter? CreateMeter(Replica replica, Func<StateSize> measure, StateBudget? members = null) =>
+        Budget is null ? null : new CoordinatorMeter(replica.Shard.Loop, Budget, members, measure);
 
     /// <summary>Creates the coordinator of a partition. Called on the partition's shard.</summary>
     private protected abstract PartitionStateMachine<TStateMachine, TRecord> Create(Replica replica, StateMachineErrors errors);

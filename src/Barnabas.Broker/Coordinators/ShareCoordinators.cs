@@ -78,9 +78,6 @@ internal sealed class ShareCoordinators(
         );
     }
 
-    private protected override bool Contains(ShareCoordinator stateMachine, string name) =>
-        SharePartitionKey.TryParse(name, out var key) && stateMachine.Find(key) is not null;
-
     private protected override PartitionStateMachine<ShareCoordinator, ShareStateRecord> Create(Replica replica, StateMachineErrors errors)
     {
         var coordinator = new ShareCoordinator(Config, replica.Shard.Loop, () => Image);
@@ -94,6 +91,7 @@ internal sealed class ShareCoordinators(
         )
         {
             Progress = Progress,
+            Meter = CreateMeter(replica, coordinator.Measure),
         };
         coordinator.Trimmer = new ShareStateTrimmer(replica, stateMachine.Host);
         return stateMachine;

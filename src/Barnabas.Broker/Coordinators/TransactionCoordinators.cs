@@ -61,8 +61,6 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
     /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
     public short TransactionVersion => Image.Features.GetLevel(SupportedFeatures.TransactionVersion);
 
-    private protected override bool Contains(TransactionCoordinator stateMachine, string name) => stateMachine.Contains(name);
-
     private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(
         Replica replica,
         StateMachineErrors errors
@@ -79,6 +77,7 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
         )
         {
             Progress = Progress,
+            Meter = CreateMeter(replica, coordinator.Measure),
         };
         coordinator.Attach(
             new TransactionDependencies

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Budgets;
 using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
@@ -55,6 +56,8 @@ internal sealed record BrokerHandlerDependencies
     public required TransactionVerifier Verifier { get; init; }
 
     public required ProducerIdAllocator ProducerIds { get; init; }
+
+    public required BrokerBudgets Budgets { get; init; }
 
     /// <summary>Creates missing topics automatically.</summary>
     public required AutoTopicCreator AutoTopics { get; init; }
@@ -117,7 +120,8 @@ internal static class ApiHandlers
             node.Clock,
             node.Verifier,
             () => node.Admin.Config().ValidatesRecords,
-            node.Traffic
+            node.Traffic,
+            node.Budgets.Producers
         )),
         Broker(node => new FetchHandler(
             node.Partitions,
@@ -148,7 +152,7 @@ internal static class ApiHandlers
         Both(admin => new CreateTopicsHandler(admin)),
         Both(admin => new DeleteTopicsHandler(admin)),
         Broker(node => new DeleteRecordsHandler(node.Partitions)),
-        Broker(node => new InitProducerIdHandler(node.ProducerIds, node.Transactions)),
+        Broker(node => new InitProducerIdHandler(node.ProducerIds, node.Transactions, node.Budgets.Producers.Budget)),
         Broker(node => new OffsetForLeaderEpochHandler(node.Partitions)),
         Broker(node => new AddPartitionsToTxnHandler(node.Transactions)),
         Broker(node => new AddOffsetsToTxnHandler(node.Transactions, node.Admin.Config().Groups.OffsetsTopicPartitions)),

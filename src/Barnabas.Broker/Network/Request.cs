@@ -7,6 +7,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Framing;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 
@@ -402,6 +403,10 @@ public sealed class Request : LoopTask
         IsVersionServed = false;
         _header = _header with { Version = 0 };
     }
+
+    /// <summary>Returns the client that has sent the request. Call it only while <see cref="ClientId"/> is valid.</summary>
+    internal ClientIdentity IdentifyClient() =>
+        new(_connection.Principal, System.Text.Encoding.UTF8.GetString(ClientId), _connection.RemoteEndPoint.Address.ToString());
 
     /// <summary>
     /// Retains the body beyond the turn, and returns whether that was necessary. Called on the loop after the handler returns.

@@ -1,6 +1,7 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Budgets;
 using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
@@ -24,6 +25,7 @@ using Barnabas.Broker.Shares;
 using Barnabas.Broker.Tiering;
 using Barnabas.Broker.Traffic;
 using Barnabas.Broker.Writing;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Log.Directories;
@@ -118,6 +120,7 @@ internal sealed class BrokerStage
         var readAheadLoops = CreateRequestLoops("read-ahead", INodeThreads.ReadingThreads - coldLoops.Length, _broker.Threads.Reading);
         _backgroundReader = new BackgroundReader(new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes));
 
+        Budgets = new BrokerBudgets(_broker, dependencies.MemoryBytes, dependencies.IsLowOnMemory);
         Coordinators = new BrokerCoordinators(
             _broker,
             new()
@@ -126,7 +129,7 @@ internal sealed class BrokerStage
                 AutoTopics = _autoTopics,
                 BrokerEpoch = () => lifecycle.BrokerEpoch,
                 Randomness = featureRandom.Split(),
-                IsLowOnMemory = dependencies.IsLowOnMemory,
+                Budgets = Budgets,
                 HasValidSession = () => lifecycle.HasValidSession,
                 Brokers = _connections,
                 ShareStateBrokers = CreateConnections(),
@@ -137,6 +140,7 @@ internal sealed class BrokerStage
             new()
             {
                 State = Coordinators.ShareState,
+                SessionBudget = Budgets[ClientStateKind.ShareSessions],
                 BackgroundReader = _backgroundReader,
                 AutoTopics = _autoTopics,
                 HasValidSession = () => lifecycle.HasValidSession,
@@ -211,7 +215,10 @@ internal sealed class BrokerStage
         });
         Validation = new SchemaValidation(_broker, Schemas, _failures);
         metadata.Live.ExtendPolicy = Validation.CreatePolicy;
-        _fetchSessions = new FetchSessionCache(config.Network.FetchSessionSlots, clock, featureRandom.Split());
+        _fetchSessions = new FetchSessionCache(config.Network.FetchSessionSlots, clock, featureRandom.Split())
+        {
+            Budget = Budgets[ClientStateKind.FetchSessions],
+        };
         Healing = new BrokerHealing(
             _broker,
             new(
@@ -229,7 +236,7 @@ internal sealed class BrokerStage
         Repair = new BrokerRepair(_broker, dependencies.Disk, Logs.Directories, lifecycle, CreateConnections(), Conditions);
 
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
-        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];
+        _features = [Budgets, Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];
         var nodeConditions = new NodeConditions(_broker, network.Tls, Conditions);
         network.Listeners.Clients.AcceptFailed = nodeConditions.OnAcceptFailed;
         metadata.Driver.Scrubber.OnDamaged = () => nodeConditions.OnMetadataDamaged(wasSetAside: false);
@@ -279,6 +286,8 @@ internal sealed class BrokerStage
     }
 
     public LogManager Logs { get; }
+
+    public BrokerBudgets Budgets { get; }
 
     public BrokerCoordinators Coordinators { get; }
 
@@ -358,6 +367,7 @@ internal sealed class BrokerStage
                 Verifier = Coordinators.Verifier,
                 ProducerIds = Coordinators.ProducerIds,
                 AutoTopics = _autoTopics,
+                Budgets = Budgets,
                 Brokers = _connections,
                 DeletedTopics = deletedTopics,
                 FetchSessions = _fetchSessions,

@@ -28,7 +28,18 @@ internal sealed class NetworkStage
         Audit = new AuditLog(AuditSettings.FromConfig(config), dependencies.Disk, log, new Loop("audit", threads.Background, clock));
         Sasl = SaslManager.Open(config, threads.Background, clock, log, Audit.OnAuthenticationFailed);
         Failures = new ContainedFailures(clock, (failure, exception) => log.Error("failure", Describe(failure), exception));
-        Listeners = new NodeListeners(config, Transports, threads, clock, dependencies.OpensController, log, Failures, Tls, Sasl);
+        Listeners = new NodeListeners(
+            config,
+            Transports,
+            threads,
+            clock,
+            dependencies.OpensController,
+            log,
+            Failures,
+            Tls,
+            Sasl,
+            dependencies.MemoryBytes
+        );
     }
 
     /// <summary>The failures that the node has confined to a request or a partition.</summary>

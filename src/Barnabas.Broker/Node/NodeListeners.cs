@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Budgets;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
@@ -42,7 +43,8 @@ internal sealed class NodeListeners
         OperatorLog log,
         ContainedFailures failures,
         TlsManager? tls = null,
-        SaslManager? sasl = null
+        SaslManager? sasl = null,
+        long memoryBytes = 0
     )
     {
         _config = config;
@@ -55,7 +57,11 @@ internal sealed class NodeListeners
             message => log.Debug("network", message),
             warning => log.Warn("network", warning)
         );
-        Quotas = new ClientQuotas(QuotaWindow.FromConfig(config), QuotaWindow.FromConfig(config, "controller."));
+        Quotas = new ClientQuotas(
+            QuotaWindow.FromConfig(config),
+            QuotaWindow.FromConfig(config, "controller."),
+            BrokerBudgets.GetQuotaBytes(config, memoryBytes)
+        );
         _clients = new NetworkServer(transports.Brokers, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
         {

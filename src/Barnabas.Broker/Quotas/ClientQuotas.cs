@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Quotas;
 /// </summary>
 /// <param name="window">The quota window, which determines the allowed burst.</param>
 /// <param name="controllerWindow">The quota window for controller mutations.</param>
-internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWindow) : IMetadataSubscriber
+/// <param name="maxBytes">The memory for the accounts. Further clients share accounts, as above <see cref="MaxAccounts"/>.</param>
+internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWindow, long maxBytes = long.MaxValue) : IMetadataSubscriber
 {
     /// <summary>
     /// The maximum throttle time, which also caps how far a client's recorded usage can exceed its quota. Clients time out after 30 s
@@ -30,6 +31,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
     /// <summary>The maximum number of accounts. Further clients share one account per quota type and rate.</summary>
     public const int MaxAccounts = 100_000;
 
+    private const int AccountBytes = 320;
     private const int AccountsBeforeSweep = 1_000;
     private const long SweepPauseUs = 1_000_000;
 
@@ -42,6 +44,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
     private int _count,
         _sweepAt = AccountsBeforeSweep;
     private long _nextSweepUs = long.MinValue;
+    private long _bytes;
 
     /// <summary>Whether any user or client ID quota exists. If not, clients need not be identified.</summary>
     public bool HasClientQuotas => Volatile.Read(ref _clientRules) is not null;
@@ -110,22 +113,27 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
             return known;
         }
 
-        if (Volatile.Read(ref _count) >= Volatile.Read(ref _sweepAt) && nowUs >= Volatile.Read(ref _nextSweepUs))
+        if ((Volatile.Read(ref _count) >= Volatile.Read(ref _sweepAt) || !Fits(rule)) && nowUs >= Volatile.Read(ref _nextSweepUs))
         {
             Volatile.Write(ref _nextSweepUs, nowUs + SweepPauseUs);
             Sweep(nowUs);
         }
 
-        rule = Volatile.Read(ref _count) < MaxAccounts ? rule : new QuotaRule(rule.PerSecond, null, null);
+        rule = Fits(rule) ? rule : new QuotaRule(rule.PerSecond, null, null);
         var account = new QuotaAccount(kind, rule, CreateRateLimiter(kind, rule.PerSecond));
         var stored = _accounts.GetOrAdd((kind, rule), account);
         if (ReferenceEquals(stored, account))
         {
             Interlocked.Increment(ref _count);
+            Interlocked.Add(ref _bytes, Measure(rule));
         }
 
         return stored;
     }
+
+    private static long Measure(QuotaRule rule) => AccountBytes + (2L * ((rule.User?.Length ?? 0) + (rule.ClientId?.Length ?? 0)));
+
+    private bool Fits(QuotaRule rule) => Volatile.Read(ref _count) < MaxAccounts && Volatile.Read(ref _bytes) + Measure(rule) <= maxBytes;
 
     private RateLimiter CreateRateLimiter(QuotaKind kind, double perSecond) =>
         kind switch
@@ -144,6 +152,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
             if (account.TryExpire(nowUs) && _accounts.TryRemove(KeyValuePair.Create(key, account)))
             {
                 Interlocked.Decrement(ref _count);
+                Interlocked.Add(ref _bytes, -Measure(key.Rule));
             }
         }
 

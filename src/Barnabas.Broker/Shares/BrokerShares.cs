@@ -94,6 +94,7 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
                     GetMaxStateBytes = image => broker.Live.GetLogConfig(image, SharePartitionKey.StateTopic).MaxMessageBytes,
                     AllowsUncleanElection = topic => broker.Live.AllowsUncleanElection(broker.Metadata.Image, topic),
                     SessionSlots = SessionSlots,
+                    SessionBudget = dependencies.SessionBudget,
                     SendState = dependencies.State.Send,
                     WriteDeadLetters = new DeadLetterWriter(broker, dependencies, () => _isStopped).Write,
                     CountDroppedLetters = count => Interlocked.Add(ref _droppedLetters, count),

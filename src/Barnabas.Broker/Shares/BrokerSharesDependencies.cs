@@ -4,6 +4,7 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Writing;
+using Barnabas.Cluster.Budgets;
 
 namespace Barnabas.Broker.Shares;
 
@@ -26,4 +27,6 @@ internal sealed record BrokerSharesDependencies
 
     /// <summary>Lists the dead letters that cannot be written.</summary>
     public required ContainedFailures Failures { get; init; }
+
+    public required StateBudget SessionBudget { get; init; }
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 
@@ -30,6 +31,9 @@ internal abstract class Group(string id)
 
     /// <summary>The topics that the members are known to consume with committed offsets.</summary>
     public virtual IEnumerable<string> ConsumedTopics => [];
+
+    /// <summary>Estimates the memory of the group and its members, without its offsets.</summary>
+    public abstract StateSize Measure();
 
     /// <summary>Adds the tombstones that delete the group. The caller deletes its offsets.</summary>
     public abstract void AddTombstones(Decision<GroupRecord> decision);

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Members;
@@ -131,6 +132,7 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     public void Reset()
     {
         _groups.Clear();
+        _groups.TrimExcess();
         Offsets.Clear();
         Patterns.Clear();
         PreviousRecord = null;
@@ -166,6 +168,18 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
 
     /// <summary>Whether the group exists, with members or only offsets. Call on the owning loop.</summary>
     public bool Contains(string groupId) => _groups.ContainsKey(groupId);
+
+    /// <summary>Estimates the memory of all groups, members and offsets. Call on the owning loop.</summary>
+    public StateSize Measure()
+    {
+        var size = Offsets.Measure();
+        foreach (var group in _groups.Values)
+        {
+            size = size.Plus(group.Measure());
+        }
+
+        return size;
+    }
 
     /// <summary>Returns all committed offsets, without those of open transactions. Enumerate it on the owning loop.</summary>
     public IEnumerable<OffsetRecord> ListOffsets() =>

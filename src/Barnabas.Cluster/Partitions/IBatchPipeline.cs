@@ -8,4 +8,7 @@ public interface IBatchPipeline
 
     /// <summary>Returns false if an earlier batch of the part's producer and partition has failed, and awaits its retry.</summary>
     bool TryAdmit(PartitionAppend part);
+
+    /// <summary>Returns false if the broker has no memory for the part's producer, which its partition does not know yet.</summary>
+    bool TryAddProducer(PartitionAppend part);
 }

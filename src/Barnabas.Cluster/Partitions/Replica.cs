@@ -327,7 +327,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
-        if (!CanAppend(part) || !CanJoinTransaction(part) || !KeepsOrder(part) || !Extensions.Admit(part))
+        if (!CanAppend(part) || !CanJoinTransaction(part) || !AdmitsProducer(part) || !Extensions.Admit(part))
         {
             return;
         }
@@ -913,15 +913,22 @@ public sealed class Replica
 
     // The log accepts any sequence number from a producer that it does not know, and would then reject the retry of an overtaken batch.
     // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka if the earlier batch is in fact stored.
-    private bool KeepsOrder(PartitionAppend part)
+    private bool AdmitsProducer(PartitionAppend part)
     {
-        if (
-            part is { Header.HasProducerId: true, Pipeline: { } pipeline }
-            && !_log.HasProducer(part.Header.ProducerId)
-            && !pipeline.TryAdmit(part)
-        )
+        if (part is not { Header.HasProducerId: true, Pipeline: { } pipeline } || _log.HasProducer(part.Header.ProducerId))
+        {
+            return true;
+        }
+
+        if (!pipeline.TryAdmit(part))
         {
             part.Reject(ErrorCode.NotEnoughReplicas, "An earlier batch of this producer has failed; retry both in order.");
+            return false;
+        }
+
+        if (!pipeline.TryAddProducer(part))
+        {
+            part.Reject(ErrorCode.NotEnoughReplicas, "The broker's memory for producer IDs is used up. Reuse producers, and retry later.");
             return false;
         }
 

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 
@@ -22,6 +23,9 @@ public sealed record ShareCoordinatorConfig(
 /// </summary>
 public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, Func<MetadataImage> image) : IStateMachine<ShareStateRecord>
 {
+    private const int EntryBytes = 256,
+        RangeBytes = 48;
+
     private readonly Dictionary<SharePartitionKey, Entry> _entries = [];
 
     /// <summary>Writes snapshots and trims the log. Set once, before the first load.</summary>
@@ -69,13 +73,23 @@ public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, F
     }
 
     /// <inheritdoc/>
-    public void Reset() => _entries.Clear();
+    public void Reset()
+    {
+        _entries.Clear();
+        _entries.TrimExcess();
+    }
 
     /// <inheritdoc/>
     public void OnLoaded(long nowMs) { }
 
     /// <inheritdoc/>
     public void OnUnloaded(ErrorCode error) => Trimmer?.Stop();
+
+    /// <summary>Estimates the memory of all share partitions.</summary>
+    public StateSize Measure() => new(_entries.Sum(each => Measure(each.Key) + ((long)each.Value.State.Ranges.Count * RangeBytes)));
+
+    /// <summary>Estimates the memory of a share partition without records in flight.</summary>
+    internal static long Measure(SharePartitionKey key) => EntryBytes + StateSize.Measure(key.GroupId);
 
     internal Entry? FindEntry(SharePartitionKey key) => _entries.GetValueOrDefault(key);
 

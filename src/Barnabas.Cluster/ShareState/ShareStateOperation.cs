@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
@@ -22,6 +23,12 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
         EmptySummary = new(ErrorCode.None) { StartOffset = -1 };
 
     private LoopTimer? _timeout;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(ShareCoordinator stateMachine) =>
+        request.Api == ApiKey.InitializeShareGroupState && stateMachine.FindEntry(request.Key) is null
+            ? new StateDemand(new StateSize(ShareCoordinator.Measure(request.Key)), IsNew: true)
+            : default;
 
     /// <inheritdoc/>
     public override void Decide(ShareCoordinator stateMachine, Decision<ShareStateRecord> decision, long nowMs)

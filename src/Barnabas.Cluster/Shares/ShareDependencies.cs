@@ -1,4 +1,5 @@
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -43,6 +44,9 @@ public sealed record ShareDependencies
     public required Func<string, bool> AllowsUncleanElection { get; init; }
 
     public required ShareSessionSlots SessionSlots { get; init; }
+
+    /// <summary>The budget for the sessions and their partitions, or null for no limit.</summary>
+    public StateBudget? SessionBudget { get; init; }
 
     public required ShareStateSender SendState { get; init; }
 

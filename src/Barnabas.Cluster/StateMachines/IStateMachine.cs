@@ -16,7 +16,7 @@ public interface IStateMachine<TRecord>
     /// </summary>
     void Replay(in TRecord record, long offset);
 
-    /// <summary>Clears all replicated and soft state before a load.</summary>
+    /// <summary>Clears all replicated and soft state before a load, and to free its memory.</summary>
     void Reset();
 
     /// <summary>Called after the whole state log is replayed and before the first request. Start timers here.</summary>

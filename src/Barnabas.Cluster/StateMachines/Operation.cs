@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 
 namespace Barnabas.Cluster.StateMachines;
 
@@ -19,6 +20,15 @@ public abstract class Operation<TStateMachine, TRecord>
     public virtual bool IsInternal => false;
 
     public bool IsFinished { get; private set; }
+
+    /// <summary>The client to which <see cref="GetDemand"/> is attributed.</summary>
+    public ClientIdentity Client { get; init; } = ClientIdentity.Broker;
+
+    /// <summary>The error for a request that exceeds a budget. Clients must retry it.</summary>
+    public virtual ErrorCode OverBudgetError => ErrorCode.CoordinatorLoadInProgress;
+
+    /// <summary>Estimates what the operation would add to a coordinator's state. Called just before <see cref="Decide"/>.</summary>
+    public virtual StateDemand GetDemand(TStateMachine stateMachine) => default;
 
     /// <summary>
     /// Reads the state, adds records to <paramref name="decision"/>, and stores the reply. Must not change replicated state.

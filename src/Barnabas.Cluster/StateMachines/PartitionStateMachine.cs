@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Extensions;
@@ -60,10 +61,26 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
     /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>
     public Action<string> Progress { get; init; } = static _ => { };
 
+    /// <summary>Charges the state to the broker's budgets, or null if it is unlimited.</summary>
+    public CoordinatorMeter? Meter { get; init; }
+
     public StateMachineHost<TStateMachine, TRecord> Host { get; }
 
     /// <summary>The owning loop.</summary>
     public Loop Loop => _replica.Shard.Loop;
+
+    /// <summary>Submits an operation to the host, unless it would exceed a budget.</summary>
+    public void Submit(Operation<TStateMachine, TRecord> operation)
+    {
+        if (Host.State == StateMachineStatus.Active && Meter?.Admit(operation.GetDemand(Host.StateMachine), operation.Client) == false)
+        {
+            operation.Finish(operation.OverBudgetError);
+            return;
+        }
+
+        Host.Submit(operation, Loop.NowWallMs);
+        Meter?.OnActivity();
+    }
 
     /// <inheritdoc/>
     public override void OnStateChanged(ReplicaState state)
@@ -78,7 +95,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
             if (start >= _stateLog.EndOffset)
             {
                 // An empty partition loads synchronously, before any client can be directed to it.
-                Host.EndLoad(Loop.NowWallMs);
+                EndLoad();
                 return;
             }
 
@@ -97,6 +114,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
     {
         _stateLog.ReleaseWritten();
         Host.Release();
+        Meter?.OnActivity();
     }
 
     /// <inheritdoc/>
@@ -109,12 +127,20 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
     }
 
     /// <inheritdoc/>
-    public override void OnFailed(ErrorCode error) => Unload(error);
+    public override void OnFailed(ErrorCode error)
+    {
+        Unload(error);
+        if (_replica.HasEnded)
+        {
+            Meter?.OnRemoved();
+        }
+    }
 
     /// <summary>Called when the partition is removed from this node.</summary>
     public void OnRemoved()
     {
         Unload(ErrorCode.NotLeaderOrFollower);
+        Meter?.OnRemoved();
         _stateLog.Dispose();
     }
 
@@ -125,7 +151,21 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
     {
         _leaderEpoch = -1;
         _load++;
+        DropState(error);
+    }
+
+    private void EndLoad()
+    {
+        Meter?.OnLoaded();
+        Host.EndLoad(Loop.NowWallMs);
+    }
+
+    // A former leader must free its state, because the budgets reserve that memory for the next failover.
+    private void DropState(ErrorCode error)
+    {
         Host.Unload(error);
+        Host.StateMachine.Reset();
+        Meter?.OnUnloaded();
     }
 
     // The operation may have changed a part of the state, and the log is the only state that can be trusted. The delay limits the cost of
@@ -206,7 +246,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
 
         if (chunk.IsLast && chunk.NextOffset >= _stateLog.EndOffset)
         {
-            Host.EndLoad(Loop.NowWallMs);
+            EndLoad();
             if (_progressDueUs > _loadBeganUs + ProgressIntervalUs)
             {
                 Progress($"loaded {_replica.Partition} in {(Loop.NowUs - _loadBeganUs) / 1000} ms");
@@ -235,7 +275,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
         {
             _report($"cannot load {_replica.Partition}: {cause.Message}");
             ReportFailure(cause);
-            Host.Unload(ErrorCode.NotLeaderOrFollower);
+            DropState(ErrorCode.NotLeaderOrFollower);
         }
     }
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.InternalOperations;
 using Barnabas.Cluster.Transactions.Markers;
@@ -100,6 +101,7 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
     public void Reset()
     {
         _transactions.Clear();
+        _transactions.TrimExcess();
         _ongoing.Clear();
         Idle.Clear();
     }
@@ -150,8 +152,8 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
         }
     }
 
-    /// <summary>Whether the transactional ID exists and has not expired. Call on the owning loop.</summary>
-    public bool Contains(string transactionalId) => _transactions.ContainsKey(transactionalId);
+    /// <summary>Estimates the memory of all transactional IDs. Call on the owning loop.</summary>
+    public StateSize Measure() => new(All.Sum(each => Transaction.Measure(each.Id) + Transaction.Measure(each.Value.Partitions.All)));
 
     internal Transaction? Find(string transactionalId) => _transactions.GetValueOrDefault(transactionalId);
 

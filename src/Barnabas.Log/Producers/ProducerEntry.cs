@@ -43,6 +43,9 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>The latest batch. Valid only if <see cref="Count"/> is not 0.</summary>
     internal ProducerBatch Last => _last;
 
+    /// <summary>The offset of the latest batch or marker, or -1 if it is unknown.</summary>
+    internal long LastOffset => Math.Max(Count == 0 ? -1 : _last.LastOffset, MarkerOffset);
+
     /// <summary>The last sequence number, or -1.</summary>
     internal int LastSequence => Count == 0 ? -1 : Last.LastSequence;
 

@@ -13,7 +13,11 @@ internal sealed class ProducerStates
     /// <summary>The maximum number of producer IDs per log. This many entries take about 20 MB.</summary>
     internal const int MaxProducers = 100_000;
 
+    // A recovery may restore up to this many evicted producers.
+    private const int EvictionsPerSnapshot = 100;
+
     private readonly Dictionary<long, ProducerEntry> _entries = [];
+    private IdleProducers? _idle;
 
     internal OpenTransactions Transactions { get; } = new();
 
@@ -115,21 +119,42 @@ internal sealed class ProducerStates
     }
 
     /// <summary>Removes expired producers, except those with an open transaction.</summary>
-    internal void Expire(long nowMs, long expirationMs)
+    internal void Expire(long nowMs, long expirationMs) => RemoveAll(entry => IsExpired(entry, nowMs, expirationMs));
+
+    /// <inheritdoc cref="PartitionLog.SweepProducers"/>
+    internal bool Sweep(long highWatermark, long nowUs, long minIdleUs, bool evicts)
     {
-        List<long>? expired = null;
+        _idle ??= new IdleProducers(highWatermark, nowUs);
+        _idle.Observe(highWatermark, nowUs, minIdleUs);
+        if (!evicts || _idle.EvictableEnd is not { } end)
+        {
+            return false;
+        }
+
+        var unsaved = _idle.UnsavedEvictions + RemoveAll(entry => entry.TransactionFirstOffset < 0 && entry.LastOffset < end);
+        _idle.EvictableEnd = null;
+        _idle.UnsavedEvictions = unsaved < EvictionsPerSnapshot ? unsaved : 0;
+        return unsaved >= EvictionsPerSnapshot;
+    }
+
+    private int RemoveAll(Func<ProducerEntry, bool> matches)
+    {
+        var before = _entries.Count;
         foreach (var entry in _entries.Values)
         {
-            if (IsExpired(entry, nowMs, expirationMs))
+            if (matches(entry))
             {
-                (expired ??= []).Add(entry.ProducerId);
+                _entries.Remove(entry.ProducerId);
             }
         }
 
-        foreach (var id in expired ?? [])
+        // The budget counts only entries, so the table must not keep the size that a flood gave it.
+        if (_entries.Count < before && _entries.Count < _entries.Capacity / 4)
         {
-            _entries.Remove(id);
+            _entries.TrimExcess();
         }
+
+        return before - _entries.Count;
     }
 
     private static bool IsExpired(ProducerEntry entry, long nowMs, long expirationMs) =>
@@ -226,13 +251,13 @@ internal sealed class ProducerStates
 
     /// <summary>
     /// Evicts the 10% of producers that have been idle longest, so that the sort runs only once per 10,000 new producers. Producers with an
-    /// open transaction are kept.
+    /// open transaction are kept. The order is that of the log, because an active producer may send old timestamps.
     /// </summary>
     private void EvictIdleProducers()
     {
         var idle = _entries
             .Values.Where(e => e.TransactionFirstOffset < 0)
-            .OrderBy(e => e.LastTimestampMs)
+            .OrderBy(e => e.LastOffset)
             .ThenBy(e => e.ProducerId)
             .Take(MaxProducers / 10)
             .ToList();

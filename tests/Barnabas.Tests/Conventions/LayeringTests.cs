@@ -81,7 +81,7 @@ public sealed class LayeringTests
             "Metadata Quotas",
             "Topics",
             "Partitions Raft Security",
-            "Reading",
+            "Budgets Reading",
             "Journal LogManagement Replication StateMachines",
             "Repair Schemas ShareState Transactions",
             "Groups Mirroring Tiering",
@@ -92,7 +92,7 @@ public sealed class LayeringTests
         [
             "ColdReading Config Framing Logging Traffic",
             "Features Platform Quotas",
-            "LogManagement OAuth",
+            "Budgets LogManagement OAuth",
             "LocalCluster Peers",
             "Network Raft ShareState",
             "Faults Reading Security Writing",

@@ -12,6 +12,10 @@ internal static class BarnabasKeys
             Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
+        barnabas.client.state.budget.percent | int | 100 | read-only | [1,...,10000]
+            Scales the shares of the heap that groups, members, producer IDs and other state of clients may use.
+        barnabas.producer.id.min.idle.ms | int | 900000 | read-only | [1,...]
+            How long a producer must be idle before it is evicted for lack of memory. Keep it above the producers' delivery.timeout.ms.
         barnabas.healing.enable | boolean | true | cluster-wide
             Whether a broker gives up its partitions while its disk or its links fail, and repairs its logs. If false, it only reports.
         barnabas.healing.stall.timeout.ms | int | 7000 | cluster-wide | [1000,...]

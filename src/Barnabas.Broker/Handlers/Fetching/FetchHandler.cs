@@ -80,7 +80,7 @@ internal sealed class FetchHandler(
         var maxBytes = Math.Min(Math.Min(view.MaxBytes, maxResponseBytes), request.Allowance?.Fetched?.MaxBurst ?? int.MaxValue);
         var context = CreateContext(request, view);
         work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, context);
-        var error = ResolveSession(view, work, context.Permissions);
+        var error = ResolveSession(request, view, work, context.Permissions);
         if (error != ErrorCode.None)
         {
             work.Reject(error);
@@ -129,7 +129,7 @@ internal sealed class FetchHandler(
         return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions) { IsRepair = isRepair };
     }
 
-    private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work, Permissions? permissions)
+    private ErrorCode ResolveSession(Request request, in FetchRequestView view, FetchOperation work, Permissions? permissions)
     {
         if (view.SessionEpoch is FinalEpoch or InitialEpoch)
         {
@@ -141,8 +141,14 @@ internal sealed class FetchHandler(
             var isFollower = view.ReplicaId >= 0 && permissions?.IsAllowed(AclOperationCode.ClusterAction) != false;
             var created =
                 view.SessionEpoch == InitialEpoch && view.TopicCount > 0 ? sessions.TryCreate(view.Version >= 13, isFollower) : null;
-            work.UseSession(created, isIncremental: false);
             ApplyRequestedPartitions(view, work, created);
+            if (created is not null && !sessions.TryCharge(created, request, isNew: true))
+            {
+                created = null;
+                ApplyRequestedPartitions(view, work, session: null);
+            }
+
+            work.UseSession(created, isIncremental: false);
             return ErrorCode.None;
         }
 
@@ -166,6 +172,11 @@ internal sealed class FetchHandler(
         session.AdvanceEpoch();
         ApplyRequestedPartitions(view, work, session);
         RemoveForgottenPartitions(view, session);
+        if (session.UnchargedBytes != 0 && !sessions.TryCharge(session, request, isNew: false))
+        {
+            return ErrorCode.FetchSessionIdNotFound;
+        }
+
         work.UseSession(session, isIncremental: true);
         return ErrorCode.None;
     }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Traffic;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions.Watching;
 
 namespace Barnabas.Broker.Handlers.Fetching;
@@ -14,6 +15,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     private const int Entered = 1;
     private const int Closed = 2;
     private const long IdleCountIntervalUs = 5_000_000;
+    private const int PartitionBytes = 320;
 
     private readonly Dictionary<Key, FetchPartition> _index = [];
 
@@ -23,6 +25,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     private long _lastRank;
     private long _fetchCount;
     private long _idleCountUs;
+    private long _sizeBytes;
+    private long _chargedBytes;
     private int _state;
 
     public int Id { get; } = id;
@@ -32,6 +36,12 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
 
     /// <summary>Whether an authorized follower has created the session.</summary>
     public bool IsFollower { get; init; }
+
+    /// <summary>The budget to which the partitions are charged, or null.</summary>
+    public StateBudget? Budget { get; init; }
+
+    /// <summary>The change of the session's estimated memory since the last <see cref="Charge"/>.</summary>
+    public long UnchargedBytes => _sizeBytes - _chargedBytes;
 
     /// <summary>The epoch that the next request must carry.</summary>
     public int Epoch { get; private set; } = 1;
@@ -54,7 +64,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     {
         if (Interlocked.And(ref _state, ~Entered) == (Entered | Closed))
         {
-            CancelWatches();
+            Release();
         }
     }
 
@@ -63,8 +73,15 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     {
         if (Interlocked.Or(ref _state, Closed) == 0)
         {
-            CancelWatches();
+            Release();
         }
+    }
+
+    /// <summary>Charges the current partitions to the budget, until the session is closed.</summary>
+    public void Charge()
+    {
+        Budget?.Add(UnchargedBytes);
+        _chargedBytes = _sizeBytes;
     }
 
     /// <summary>Increments the epoch, wrapping around to 1.</summary>
@@ -85,6 +102,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
             };
             MoveToEnd(entry);
             _index.Add(key, entry);
+            _sizeBytes += Measure(name);
         }
 
         Activate(entry);
@@ -98,6 +116,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         {
             entry.IsActive = false;
             entry.CancelWatch();
+            _sizeBytes -= Measure(entry.TopicName);
         }
     }
 
@@ -187,6 +206,9 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         }
     }
 
+    // The name is stored both as UTF-8 and as a string.
+    private static long Measure(ReadOnlySpan<byte> name) => PartitionBytes + (3L * name.Length);
+
     private void Activate(FetchPartition partition)
     {
         if (!partition.IsActive)
@@ -196,8 +218,10 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         }
     }
 
-    private void CancelWatches()
+    private void Release()
     {
+        Budget?.Add(-_chargedBytes);
+        _chargedBytes = 0;
         foreach (var partition in _index.Values)
         {
             partition.CancelWatch();

@@ -1,4 +1,6 @@
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Network;
+using Barnabas.Cluster.Budgets;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
@@ -12,6 +14,9 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
     private const long EvictionAgeUs = 120_000_000;
     private readonly Lock _lock = new();
     private readonly Dictionary<int, FetchSession> _sessions = [];
+
+    /// <summary>The budget for the sessions of consumers, or null for no limit. Replication is never limited.</summary>
+    public StateBudget? Budget { get; init; }
 
     public int Count
     {
@@ -55,11 +60,41 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
             {
                 id = (int)(randomness.NextUInt64() & int.MaxValue);
             } while (id == 0 || _sessions.ContainsKey(id));
-            var session = new FetchSession(id, usesTopicIds) { IsFollower = isFollower, LastUsedUs = clock.MonotonicUs };
+            var session = new FetchSession(id, usesTopicIds)
+            {
+                IsFollower = isFollower,
+                Budget = isFollower ? null : Budget,
+                LastUsedUs = clock.MonotonicUs,
+            };
             session.TryEnter();
             _sessions.Add(id, session);
             return session;
         }
+    }
+
+    /// <summary>
+    /// Charges the changes that a request has made to a session that the caller holds. If they exceed the budget, closes the session and
+    /// returns false. The caller then no longer holds it.
+    /// </summary>
+    public bool TryCharge(FetchSession session, Request request, bool isNew)
+    {
+        if (session is { UnchargedBytes: > 0 and var bytes, Budget: { } budget } && !budget.HasCapacity(bytes, isNew))
+        {
+            lock (_lock)
+            {
+                while (!budget.HasCapacity(bytes, isNew) && TryEvict(isForFollower: false)) { }
+            }
+
+            if (!budget.Admit(bytes, isNew, request.IdentifyClient(), clock.MonotonicUs))
+            {
+                Remove(session.Id);
+                session.Leave();
+                return false;
+            }
+        }
+
+        session.Charge();
+        return true;
     }
 
     public void Remove(int id)

@@ -26,6 +26,10 @@ internal sealed class AlterShareGroupOffsetsHandler(GroupCoordinators coordinato
         }
 
         var call = new CoordinatorCall(request);
-        coordinators.Submit(message.GroupId, new AlterShareOffsetsOperation(message, call.Respond), call.OnSubmitted);
+        coordinators.Submit(
+            message.GroupId,
+            new AlterShareOffsetsOperation(message, call.Respond) { Client = request.IdentifyClient() },
+            call.OnSubmitted
+        );
     }
 }

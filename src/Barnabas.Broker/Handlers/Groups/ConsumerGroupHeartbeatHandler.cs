@@ -27,7 +27,10 @@ internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinato
 
         request.Connection.LimitThrottleToSession(coordinators.MinConsumerSessionTimeoutMs);
         var call = new CoordinatorCall(request);
-        var operation = new ConsumerHeartbeatOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        var operation = new ConsumerHeartbeatOperation(message, CoordinatorCall.CreateCaller(request), call.Respond)
+        {
+            Client = request.IdentifyClient(),
+        };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -13,7 +13,10 @@ internal sealed class JoinGroupHandler(GroupCoordinators coordinators) : Message
     {
         request.Connection.LimitThrottleToSession(message.SessionTimeoutMs);
         var call = new CoordinatorCall(request);
-        var operation = new JoinGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        var operation = new JoinGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond)
+        {
+            Client = request.IdentifyClient(),
+        };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -28,7 +28,10 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
 
         var call = new CoordinatorCall(request);
         var caller = CoordinatorCall.CreateCaller(request);
-        var operation = new CommitOffsetsOperation(message, caller, result => call.Respond(Merge(rejected, result)));
+        var operation = new CommitOffsetsOperation(message, caller, result => call.Respond(Merge(rejected, result)))
+        {
+            Client = request.IdentifyClient(),
+        };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 

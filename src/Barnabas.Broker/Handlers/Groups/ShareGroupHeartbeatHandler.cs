@@ -27,7 +27,10 @@ internal sealed class ShareGroupHeartbeatHandler(GroupCoordinators coordinators)
 
         request.Connection.LimitThrottleToSession(coordinators.MinShareSessionTimeoutMs);
         var call = new CoordinatorCall(request);
-        var operation = new ShareHeartbeatOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        var operation = new ShareHeartbeatOperation(message, CoordinatorCall.CreateCaller(request), call.Respond)
+        {
+            Client = request.IdentifyClient(),
+        };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinator
             }
 
             call.Respond(result.Response);
-        });
+        }) { Client = request.IdentifyClient() };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -12,7 +12,10 @@ internal sealed class SyncGroupHandler(GroupCoordinators coordinators) : Message
     protected override void Handle(Request request, SyncGroupRequest message)
     {
         var call = new CoordinatorCall(request);
-        var operation = new SyncGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        var operation = new SyncGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond)
+        {
+            Client = request.IdentifyClient(),
+        };
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -9,6 +9,7 @@ using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Broker.Writing;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Cluster.Topics;
@@ -29,16 +30,18 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// <param name="verifier">Verifies transactional batches with the coordinator.</param>
 /// <param name="validatesCompressedRecords">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
 /// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
+/// <param name="producers">Limits the producer state, or null for no limit.</param>
 internal sealed class ProduceHandler(
     PartitionFinder partitions,
     Loop[] backgroundLoops,
     IClock clock,
     TransactionVerifier verifier,
     Func<bool> validatesCompressedRecords,
-    BrokerTraffic? traffic = null
+    BrokerTraffic? traffic = null,
+    ProducerMeter? producers = null
 ) : IRequestHandler
 {
-    private readonly WorkPool<ProduceOperation> _pool = CreatePool(partitions, new FailedBatches(), traffic);
+    private readonly WorkPool<ProduceOperation> _pool = CreatePool(partitions, new FailedBatches(), traffic, producers);
     private readonly AppendValidator _validator = new(clock, validatesCompressedRecords);
     private uint _nextBackgroundLoop;
 
@@ -68,8 +71,12 @@ internal sealed class ProduceHandler(
         }
     }
 
-    private static WorkPool<ProduceOperation> CreatePool(PartitionFinder partitions, FailedBatches failed, BrokerTraffic? traffic) =>
-        new(pool => new ProduceOperation(pool, partitions, failed, traffic));
+    private static WorkPool<ProduceOperation> CreatePool(
+        PartitionFinder partitions,
+        FailedBatches failed,
+        BrokerTraffic? traffic,
+        ProducerMeter? producers
+    ) => new(pool => new ProduceOperation(pool, partitions, failed, traffic, producers));
 
     private void FinishInBackground(ProduceOperation work)
     {

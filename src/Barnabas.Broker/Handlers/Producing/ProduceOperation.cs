@@ -8,6 +8,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Traffic;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;
@@ -25,7 +26,8 @@ internal sealed class ProduceOperation(
     WorkPool<ProduceOperation> pool,
     PartitionFinder partitions,
     FailedBatches failed,
-    BrokerTraffic? traffic
+    BrokerTraffic? traffic,
+    ProducerMeter? producers
 ) : AppendGroup, IBatchPipeline
 {
     /// <summary>The first version that identifies topics by ID.</summary>
@@ -143,6 +145,22 @@ internal sealed class ProduceOperation(
 
     /// <inheritdoc/>
     public bool TryAdmit(PartitionAppend part) => failed.TryAdmit(GetTarget(part.Replica!), part.Header);
+
+    /// <inheritdoc/>
+    public bool TryAddProducer(PartitionAppend part)
+    {
+        if (
+            producers is { Budget: var budget }
+            && !budget.HasCapacity(ProducerMeter.EntryBytes, isNew: false)
+            && !budget.Admit(ProducerMeter.EntryBytes, isNew: false, _request.IdentifyClient(), part.Replica!.Shard.Loop.NowUs)
+        )
+        {
+            return false;
+        }
+
+        producers?.OnAdmitted();
+        return true;
+    }
 
     /// <summary>Posts every valid append to its shard, or responds immediately if there is none.</summary>
     public void Append() => Append(onlyHeld: false);

@@ -3,6 +3,7 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.Traffic;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Cluster.Shares.Sessions;
 using Barnabas.Messages;
@@ -37,6 +38,7 @@ internal sealed class ShareFetchHandler(BrokerShares shares, PartitionFinder par
             ),
             MaxWaitMs = request.IsInterrupted ? 0 : Math.Max(0, message.MaxWaitMs),
             MinBytes = Math.Min(message.MinBytes, Math.Min(message.MaxBytes, maxFetchBytes)),
+            Client = message.ShareSessionEpoch == ShareCall.OpeningEpoch ? request.IdentifyClient() : ClientIdentity.Broker,
             Changes = (added, message.ForgottenTopicsData is [] ? [] : ListForgotten(message)),
         };
         foreach (var topic in message.Topics)

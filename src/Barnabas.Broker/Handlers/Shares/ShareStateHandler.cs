@@ -27,6 +27,7 @@ internal sealed class ShareStateHandler<TRequest, TResponse>(ShareStateWire<TReq
 
         var parts = topics.SelectMany(topic => topic).ToArray();
         var results = new SharePartitionResult[parts.Length];
+        var client = request.IdentifyClient();
         var call = new CoordinatorCall(request, parts.Length, () => wire.CreateResponse(results));
         foreach (var (index, part) in parts.Index())
         {
@@ -34,7 +35,7 @@ internal sealed class ShareStateHandler<TRequest, TResponse>(ShareStateWire<TReq
             {
                 results[index] = new SharePartitionResult(part.Key.TopicId, part.Key.Partition, result);
                 call.OnCompleted();
-            });
+            }) { Client = client };
             coordinators.Submit(part.Key.ToString(), operation, call.OnSubmitted);
         }
     }

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Topics;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
@@ -40,6 +41,7 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
             return;
         }
 
+        var client = request.IdentifyClient();
         var call = new CoordinatorCall(request, requested.Count, () =>
             isBroker
                 ? new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results.OfType<TransactionResult>()] }
@@ -48,13 +50,14 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         for (var i = 0; i < requested.Count; i++)
         {
             var index = i;
-            Submit(requested[i], request.ApiVersion, call, result => results[index] = result);
+            Submit(requested[i], request.ApiVersion, client, call, result => results[index] = result);
         }
     }
 
     private void Submit(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested,
         short version,
+        ClientIdentity client,
         CoordinatorCall call,
         Action<TransactionResult> callback
     )
@@ -84,7 +87,7 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         {
             callback(CreateResult(requested, at => LegacyErrorCodes.Map(added.GetError(at), version >= FirstVersionWithProducerFenced)));
             call.OnCompleted();
-        });
+        }) { Client = client };
         coordinators.Submit(requested.TransactionalId, operation, call.OnSubmitted);
     }
 

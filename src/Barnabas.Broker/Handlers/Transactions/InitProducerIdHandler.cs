@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Messages;
 
@@ -10,7 +11,7 @@ namespace Barnabas.Broker.Handlers.Transactions;
 /// <summary>
 /// Allocates a producer ID for an idempotent producer. Passes the requests of transactional producers to their coordinator.
 /// </summary>
-internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, TransactionCoordinators coordinators)
+internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, TransactionCoordinators coordinators, StateBudget budget)
     : MessageHandler<InitProducerIdRequest>(ApiKey.InitProducerId)
 {
     private const short FirstVersionWithProducerFenced = 4;
@@ -28,9 +29,16 @@ internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, Transaction
             var call = new CoordinatorCall(request);
             coordinators.Submit(
                 transactionalId,
-                new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))),
+                new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request)))
+                {
+                    Client = request.IdentifyClient(),
+                },
                 call.OnSubmitted
             );
+        }
+        else if (!budget.Admit(ProducerMeter.EntryBytes, IsNew(message), request.IdentifyClient(), request.Loop.NowUs))
+        {
+            Complete(request, ErrorCode.CoordinatorLoadInProgress);
         }
         else
         {
@@ -38,6 +46,9 @@ internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, Transaction
             ids.Allocate((error, id) => Complete(request, error, id));
         }
     }
+
+    // A running producer that recovers from an error sends the ID that it has had.
+    private static bool IsNew(InitProducerIdRequest message) => message.ProducerId == -1;
 
     private static InitProducerIdResponse MapLegacyError(InitProducerIdResponse response, Request request)
     {

@@ -33,7 +33,10 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
         }
 
         var call = new CoordinatorCall(request);
-        var operation = new CommitInTransactionOperation(message, result => call.Respond(Merge(rejected, result)), request.ApiVersion);
+        var operation = new CommitInTransactionOperation(message, result => call.Respond(Merge(rejected, result)), request.ApiVersion)
+        {
+            Client = request.IdentifyClient(),
+        };
         if (groups.Admit(message.GroupId, operation) is { } replica)
         {
             new TransactionalCommit(replica, message, operation, call.OnSubmitted, request.ApiVersion).Begin(verifier);

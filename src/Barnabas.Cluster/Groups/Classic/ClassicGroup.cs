@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -103,6 +104,30 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
         coordinator.Converted = null;
         coordinator.Put(restored);
+    }
+
+    /// <inheritdoc/>
+    public override StateSize Measure()
+    {
+        var memberBytes = Reserved.Measure();
+        foreach (var member in Members)
+        {
+            memberBytes += member.Measure();
+        }
+
+        // The record holds the assignments, and retains the subscriptions of members that have since left or rejoined.
+        if (Recorded is { Members.Count: > 0 })
+        {
+            memberBytes += Recorded.Members.Sum(member => GroupSizes.ItemBytes + member.Subscription.LongLength + member.Assignment.Length);
+        }
+
+        if (SubscribedTopics is { Count: > 0 })
+        {
+            memberBytes += SubscribedTopics.Sum(topic => GroupSizes.AssignedBytes + StateSize.Measure(topic));
+        }
+
+        var recordBytes = Recorded is null ? 0 : 2 * GroupSizes.ItemBytes;
+        return new StateSize(GroupSizes.MeasureGroup(Id, isClassic: true) + recordBytes + StateSize.Measure(ProtocolType), memberBytes);
     }
 
     /// <inheritdoc/>

@@ -37,6 +37,9 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
     /// <summary>The session, or null until an active coordinator starts it.</summary>
     public ClassicSession? Session { get; set; }
 
+    /// <summary>Estimates the memory of the member, without its assignment.</summary>
+    public long Measure() => GroupSizes.MeasureMember(Id, InstanceId, ClientId) + Offer.Measure();
+
     /// <summary>Returns the member's metadata for a protocol, or an empty array if it does not support the protocol.</summary>
     public byte[] GetMetadata(string? protocol)
     {

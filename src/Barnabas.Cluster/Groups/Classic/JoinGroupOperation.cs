@@ -1,6 +1,8 @@
 using System.Text;
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Groups.Streams;
@@ -64,6 +66,24 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
     }
 
     /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        var group = stateMachine.Find(_request.GroupId);
+        var instanceId = _request.GroupInstanceId;
+        var knownBytes = group switch
+        {
+            ClassicGroup classic => classic
+                .Find((instanceId is null ? null : classic.FindStatic(instanceId)) ?? _request.MemberId)
+                ?.Measure(),
+            HeartbeatGroup other => other.MeasureMember(_request.MemberId, instanceId),
+            _ => null,
+        };
+        var requestedBytes =
+            GroupSizes.MeasureMember(HasMemberId ? _request.MemberId : IdPrefix, instanceId, _caller.ClientId) + Offer.Measure();
+        return group is null && HasMemberId ? default : GroupSizes.GetDemand(_request.GroupId, group, knownBytes, requestedBytes);
+    }
+
+    /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
@@ -108,7 +128,7 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
     protected override void OnCommitted()
     {
         // The group that this request created may have changed since, so the join is decided from the beginning.
-        _resubmitTo?.SubmitLater(new JoinGroupOperation(_request, _caller, _reply));
+        _resubmitTo?.SubmitLater(new JoinGroupOperation(_request, _caller, _reply) { Client = Client });
         if (_writtenRestart is { } restart)
         {
             Response = restart.OnCommitted(_caller.Version) ?? CreateRejection(ErrorCode.FencedInstanceId, restart.NewId);

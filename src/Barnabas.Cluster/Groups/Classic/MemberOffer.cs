@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Budgets;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
@@ -9,6 +10,10 @@ internal readonly record struct MemberOffer(
     int RebalanceTimeoutMs
 )
 {
+    /// <summary>Estimates the memory of the protocols.</summary>
+    public long Measure() =>
+        Protocols.Sum(protocol => (2 * GroupSizes.ItemBytes) + StateSize.Measure(protocol.Name) + protocol.Metadata.Length);
+
     /// <summary>Whether both offers have the same protocol names and metadata, in the same order.</summary>
     public bool HasSameProtocols(MemberOffer other) =>
         Protocols.Count == other.Protocols.Count

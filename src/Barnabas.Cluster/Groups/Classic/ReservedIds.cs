@@ -1,11 +1,18 @@
+using Barnabas.Cluster.Budgets;
+
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>The unused member IDs that a group returned with MEMBER_ID_REQUIRED. Owned by the coordinator's loop.</summary>
 internal sealed class ReservedIds
 {
+    private const int ReservationBytes = 384;
+
     private readonly Dictionary<string, Deadline> _deadlines = [];
 
     public bool IsEmpty => _deadlines.Count == 0;
+
+    /// <summary>Estimates the memory of the reservations.</summary>
+    public long Measure() => IsEmpty ? 0 : _deadlines.Keys.Sum(id => ReservationBytes + StateSize.Measure(id));
 
     public void Add(string memberId, int lifetimeMs, ClassicGroup group, GroupCoordinator coordinator)
     {

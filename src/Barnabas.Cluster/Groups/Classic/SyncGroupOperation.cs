@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
@@ -18,6 +19,9 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 
     private Proposal? _proposal;
 
+    /// <summary>COORDINATOR_NOT_AVAILABLE, which all clients retry in a SyncGroup response.</summary>
+    public override ErrorCode OverBudgetError => ErrorCode.CoordinatorNotAvailable;
+
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
     {
@@ -27,6 +31,22 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         }
 
         return request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
+    }
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        if (request.Assignments.Count == 0 || stateMachine.FindClassic(request.GroupId) is not { } group)
+        {
+            return default;
+        }
+
+        var growth = StateSize.GetGrowth(
+            group.Members.Sum(member => member.Assignment.LongLength),
+            request.Assignments.Sum(each => each.Assignment.LongLength),
+            (long)group.MemberCount * StateSize.GuaranteedBytes
+        );
+        return new StateDemand(new StateSize(0, growth));
     }
 
     /// <inheritdoc/>

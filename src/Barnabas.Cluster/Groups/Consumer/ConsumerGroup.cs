@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
@@ -55,6 +56,13 @@ internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, 
             coordinator.Sessions.Remove(removed.GroupId, removed.MemberId);
         }
     }
+
+    /// <inheritdoc/>
+    public override StateSize Measure() =>
+        _patterns.Count == 0
+            ? base.Measure()
+            : base.Measure()
+                .Plus(new StateSize(0, _patterns.Sum(each => StateSize.Measure(each.Key) + GroupSizes.MeasureNames(each.Value.Topics))));
 
     /// <inheritdoc/>
     public override void AddTombstones(Decision<GroupRecord> decision)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Members;
@@ -26,6 +27,23 @@ public sealed class ConsumerHeartbeatOperation(
     {
         _error = HeartbeatChecks.Validate(request, caller.Version, config.Consumer);
         return _error?.Error ?? ErrorCode.None;
+    }
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        var group = stateMachine.Find(request.GroupId);
+        var knownBytes = (group as HeartbeatGroup)?.MeasureMember(request.MemberId, request.InstanceId);
+        if (request.MemberEpoch < 0 || (request.MemberEpoch > 0 && knownBytes is null))
+        {
+            return default;
+        }
+
+        var requestedBytes =
+            GroupSizes.MeasureMember(request.MemberId, request.InstanceId, caller.ClientId, request.RackId)
+            + GroupSizes.MeasureNames(request.SubscribedTopicNames)
+            + StateSize.Measure(request.SubscribedTopicRegex);
+        return GroupSizes.GetDemand(request.GroupId, group, knownBytes, requestedBytes);
     }
 
     /// <inheritdoc/>

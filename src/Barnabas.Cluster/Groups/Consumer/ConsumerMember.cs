@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
@@ -31,6 +32,16 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMem
 
     /// <summary>A static member of the classic protocol stops without leaving, so it is always replaceable.</summary>
     public override bool IsReplaceable => base.IsReplaceable || Classic is not null;
+
+    /// <inheritdoc/>
+    public override int HeldCount => Assigned.Length + Revoking.Length;
+
+    /// <inheritdoc/>
+    public override long Measure() =>
+        base.Measure()
+        + GroupSizes.MeasureNames(Topics)
+        + StateSize.Measure(Pattern)
+        + (Classic?.SupportedProtocols.Sum(each => (2 * GroupSizes.ItemBytes) + StateSize.Measure(each.Name) + each.Metadata.Length) ?? 0);
 
     /// <summary>Whether both members have the same member metadata record.</summary>
     public bool HasSameMetadataAs(ConsumerMember other) =>

@@ -51,6 +51,12 @@ internal abstract record GroupMember(string Id)
     /// <summary>Whether a member that joins with the same instance ID may take this member's place.</summary>
     public virtual bool IsReplaceable => Epoch == StaticLeaveEpoch;
 
+    /// <summary>The number of partitions or tasks that the member holds.</summary>
+    public abstract int HeldCount { get; }
+
+    /// <summary>Estimates the memory of the member, without its assignment.</summary>
+    public virtual long Measure() => GroupSizes.MeasureMember(Id, InstanceId, ClientId, RackId);
+
     /// <summary>Whether the member has its full target assignment for the epoch.</summary>
     public bool IsReconciled(int targetEpoch) => Progress == MemberProgress.Stable && Epoch == targetEpoch;
 

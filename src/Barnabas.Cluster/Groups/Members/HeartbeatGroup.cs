@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Members;
@@ -55,6 +56,9 @@ internal abstract class HeartbeatGroup(string id) : Group(id)
     }
 
     public abstract GroupMember? FindMember(string memberId);
+
+    /// <summary>Estimates the memory of the member with this member ID or instance ID, without its assignment. Null if there is none.</summary>
+    public abstract long? MeasureMember(string memberId, string? instanceId);
 
     /// <summary>Adds the records that remove an existing member permanently.</summary>
     public abstract void RemoveMember(string memberId, in GroupContext turn);
@@ -121,6 +125,22 @@ internal abstract class HeartbeatGroup<TMember, TUnit>(string id) : HeartbeatGro
 
     /// <summary>Returns the static member with this instance ID, or null.</summary>
     public TMember? FindStatic(string instanceId) => _staticMembers.TryGetValue(instanceId, out var memberId) ? Find(memberId) : null;
+
+    /// <inheritdoc/>
+    public override long? MeasureMember(string memberId, string? instanceId) =>
+        (Find(memberId) ?? (instanceId is null ? null : FindStatic(instanceId)))?.Measure();
+
+    /// <inheritdoc/>
+    public override StateSize Measure()
+    {
+        var memberBytes = IsEmpty ? 0 : Members.Sum(member => member.Measure() + ((long)member.HeldCount * GroupSizes.AssignedBytes));
+        foreach (var target in Targets.Values)
+        {
+            memberBytes += (long)target.Length * GroupSizes.AssignedBytes;
+        }
+
+        return new StateSize(GroupSizes.MeasureGroup(Id, isClassic: false), memberBytes);
+    }
 
     /// <summary>Returns an error if the group is full, unless the member ID or the instance ID already has a place in it.</summary>
     public GroupError? CheckCapacity(string memberId, string? instanceId, GroupConfig config) =>

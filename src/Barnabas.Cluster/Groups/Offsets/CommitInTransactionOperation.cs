@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
@@ -30,6 +31,27 @@ public sealed class CommitInTransactionOperation(TxnOffsetCommitRequest request,
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config) => request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        // The member of a deleted group must learn that it has to join again.
+        if (request.GenerationIdOrMemberEpoch >= 0 && !stateMachine.Contains(request.GroupId))
+        {
+            return default;
+        }
+
+        var demand = new CommitDemand(stateMachine, request.GroupId, isTransactional: true);
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                demand.Add(topic.Name, partition.PartitionIndex, partition.CommittedMetadata);
+            }
+        }
+
+        return demand.Total;
+    }
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)

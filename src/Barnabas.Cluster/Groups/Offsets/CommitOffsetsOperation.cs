@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
@@ -19,6 +20,27 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
 {
     private const short FirstVersionWithGroupIdNotFound = 9,
         FirstVersionWithMemberEpoch = 9;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        // The member of a deleted group must learn that it has to join again.
+        if (request.GenerationIdOrMemberEpoch >= 0 && !stateMachine.Contains(request.GroupId))
+        {
+            return default;
+        }
+
+        var demand = new CommitDemand(stateMachine, request.GroupId, isTransactional: false);
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                demand.Add(topic.Name, partition.PartitionIndex, partition.CommittedMetadata);
+            }
+        }
+
+        return demand.Total;
+    }
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)

@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Offsets;
@@ -50,9 +51,22 @@ internal sealed class OffsetStore
         }
     }
 
+    /// <summary>Estimates the memory of the committed and the pending offsets.</summary>
+    public StateSize Measure()
+    {
+        var bytes = 0L;
+        foreach (var (id, offsets) in _groups)
+        {
+            bytes += StateSize.Measure(id) + offsets.SizeBytes;
+        }
+
+        return new StateSize(bytes, Pending.Measure());
+    }
+
     public void Clear()
     {
         _groups.Clear();
+        _groups.TrimExcess();
         Pending.Clear();
     }
 

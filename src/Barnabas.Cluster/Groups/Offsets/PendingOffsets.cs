@@ -1,14 +1,28 @@
+using Barnabas.Cluster.Budgets;
+
 namespace Barnabas.Cluster.Groups.Offsets;
 
 /// <summary>The offsets committed in open transactions, by producer. Owned by the coordinator's loop.</summary>
 internal sealed class PendingOffsets
 {
+    private const int OffsetBytes = 256;
+
     private readonly SortedDictionary<long, Dictionary<(string Group, string Topic, int Partition), StoredOffset>> _byProducer = [];
 
     /// <summary>The number of producers with a pending offset for each partition. Zero counts are removed.</summary>
     private readonly Dictionary<(string Group, string Topic, int Partition), int> _producers = [];
 
     private readonly Dictionary<string, int> _groups = [];
+
+    /// <summary>Estimates the memory of one pending offset. After a load, each has its own copy of the names.</summary>
+    public static long MeasureOffset(string group, string topic, string? metadata) =>
+        OffsetBytes + StateSize.Measure(group) + StateSize.Measure(topic) + StateSize.Measure(metadata);
+
+    /// <summary>Estimates the memory of all pending offsets.</summary>
+    public long Measure() =>
+        _byProducer.Values.Sum(offsets =>
+            OffsetBytes + offsets.Sum(each => MeasureOffset(each.Key.Group, each.Key.Topic, each.Value.Value.Metadata))
+        );
 
     public void Put(long producerId, string group, string topic, int partition, StoredOffset stored)
     {

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.ShareState;
@@ -24,6 +25,12 @@ public sealed class AlterShareOffsetsOperation(AlterShareGroupOffsetsRequest req
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config) =>
         MemberIdChecks.Validate("GroupId", request.GroupId) is null ? ErrorCode.None : ErrorCode.InvalidGroupId;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine) =>
+        stateMachine.Contains(request.GroupId)
+            ? default
+            : new StateDemand(new StateSize(GroupSizes.MeasureGroup(request.GroupId, isClassic: false)), IsNew: true);
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
@@ -57,6 +58,11 @@ internal sealed class ShareGroup(string id) : HeartbeatGroup<ShareMember, TopicI
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => _topicMembers.ContainsKey(topic);
+
+    /// <inheritdoc/>
+    public override StateSize Measure() =>
+        base.Measure()
+            .Plus(new StateSize((long)(Partitions.Initializing.Length + Partitions.Initialized.Length) * GroupSizes.AssignedBytes));
 
     /// <inheritdoc/>
     public override void AddTombstones(Decision<GroupRecord> decision)

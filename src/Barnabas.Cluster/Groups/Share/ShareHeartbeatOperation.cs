@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
@@ -35,6 +36,22 @@ public sealed class ShareHeartbeatOperation(
                 _ => null,
             };
         return _error?.Error ?? ErrorCode.None;
+    }
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        var group = stateMachine.Find(request.GroupId);
+        var knownBytes = (group as HeartbeatGroup)?.MeasureMember(request.MemberId, instanceId: null);
+        if (request.MemberEpoch < 0 || (request.MemberEpoch > 0 && knownBytes is null))
+        {
+            return default;
+        }
+
+        var requestedBytes =
+            GroupSizes.MeasureMember(request.MemberId, instanceId: null, caller.ClientId, request.RackId)
+            + GroupSizes.MeasureNames(request.SubscribedTopicNames);
+        return GroupSizes.GetDemand(request.GroupId, group, knownBytes, requestedBytes);
     }
 
     /// <inheritdoc/>

@@ -15,6 +15,12 @@ internal sealed record ShareMember(string Id) : GroupMember(Id), IRecordedMember
     /// <summary>The assigned partitions, sorted.</summary>
     public ImmutableArray<TopicIdPartition> Assigned { get; init; } = [];
 
+    /// <inheritdoc/>
+    public override int HeldCount => Assigned.Length;
+
+    /// <inheritdoc/>
+    public override long Measure() => base.Measure() + GroupSizes.MeasureNames(Topics);
+
     /// <summary>Whether both members have the same member metadata record.</summary>
     public bool HasSameMetadataAs(ShareMember other) => HasSameClientAs(other) && Topics.SequenceEqual(other.Topics);
 

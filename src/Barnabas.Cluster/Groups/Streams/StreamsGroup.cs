@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
@@ -10,7 +11,15 @@ namespace Barnabas.Cluster.Groups.Streams;
 using TaskOffset = StreamsGroupHeartbeatRequest.TaskOffset;
 
 /// <summary>The changelog offsets of the task state that a member has on disk, as it last reported them. Immutable.</summary>
-internal sealed record ReportedOffsets(List<TaskOffset> Offsets, List<TaskOffset> EndOffsets);
+internal sealed record ReportedOffsets(List<TaskOffset> Offsets, List<TaskOffset> EndOffsets)
+{
+    /// <summary>Estimates the memory of a list of task offsets.</summary>
+    public static long Measure(List<TaskOffset>? offsets) =>
+        offsets?.Sum(offset => GroupSizes.ItemBytes + StateSize.Measure(offset.SubtopologyId)) ?? 0;
+
+    /// <summary>Estimates the memory of both lists.</summary>
+    public long Measure() => Measure(Offsets) + Measure(EndOffsets);
+}
 
 /// <summary>A streams group: its topology, its members and their tasks. Owned by the coordinator's loop.</summary>
 internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, StreamsTask>(id)
@@ -98,6 +107,17 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
 
         var task = new StreamsTask(new TaskId(subtopology, partition.Partition), TaskRole.Active);
         return (member.Assigned.Find(task) ?? member.Revoking.Find(task))?.Epoch <= memberEpoch;
+    }
+
+    /// <inheritdoc/>
+    public override long? MeasureMember(string memberId, string? instanceId) =>
+        base.MeasureMember(memberId, instanceId) + (Offsets.GetValueOrDefault(memberId)?.Measure() ?? 0);
+
+    /// <inheritdoc/>
+    public override StateSize Measure()
+    {
+        var taskBytes = ((long)_holders.Count * 2 * GroupSizes.ItemBytes) + Offsets.Values.Sum(reported => reported.Measure());
+        return base.Measure().Plus(new StateSize(Topology?.SizeBytes ?? 0, taskBytes));
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
@@ -30,6 +31,32 @@ public sealed class StreamsHeartbeatOperation(
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config) => (_error = TopologyChecks.Validate(request))?.Error ?? ErrorCode.None;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(GroupCoordinator stateMachine)
+    {
+        var group = stateMachine.Find(request.GroupId);
+        var knownBytes = (group as HeartbeatGroup)?.MeasureMember(request.MemberId, request.InstanceId);
+        if (request.MemberEpoch < 0 || (request.MemberEpoch > 0 && knownBytes is null))
+        {
+            return default;
+        }
+
+        var requestedBytes =
+            GroupSizes.MeasureMember(request.MemberId, request.InstanceId, caller.ClientId, request.RackId)
+            + StateSize.Measure(request.ProcessId)
+            + StateSize.Measure(request.UserEndpoint?.Host)
+            + (request.ClientTags?.Sum(tag => StreamsMember.MeasurePair(tag.Key, tag.Value)) ?? 0)
+            + ReportedOffsets.Measure(request.TaskOffsets)
+            + ReportedOffsets.Measure(request.TaskEndOffsets);
+        var demand = GroupSizes.GetDemand(request.GroupId, group, knownBytes, requestedBytes);
+        return request.Topology is { } topology && group is not StreamsGroup { Topology: not null }
+            ? demand with
+            {
+                Size = demand.Size.Plus(new StateSize(StreamsTopology.From(topology).SizeBytes)),
+            }
+            : demand;
+    }
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)

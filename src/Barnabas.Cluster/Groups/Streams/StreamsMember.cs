@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
@@ -33,6 +34,19 @@ internal sealed record StreamsMember(string Id) : GroupMember(Id), IRecordedMemb
 
     /// <summary>The assigned tasks without their epochs, sorted.</summary>
     public IEnumerable<StreamsTask> Tasks => Assigned.Select(held => held.Task);
+
+    /// <inheritdoc/>
+    public override int HeldCount => Assigned.Length + Revoking.Length;
+
+    /// <summary>Estimates the memory of a client tag or a topic setting.</summary>
+    public static long MeasurePair(string key, string value) => GroupSizes.ItemBytes + StateSize.Measure(key) + StateSize.Measure(value);
+
+    /// <inheritdoc/>
+    public override long Measure() =>
+        base.Measure()
+        + StateSize.Measure(ProcessId)
+        + StateSize.Measure(Endpoint?.Host)
+        + Tags.Sum(tag => MeasurePair(tag.Key, tag.Value));
 
     /// <summary>Returns tags with distinct keys in ordinal order.</summary>
     public static ImmutableArray<(string Key, string Value)> SortTags(IEnumerable<(string Key, string Value)> tags) =>

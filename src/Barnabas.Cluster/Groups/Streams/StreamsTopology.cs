@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Streams;
@@ -9,11 +10,14 @@ using Subtopology = StreamsGroupTopologyValue.Subtopology;
 /// <summary>The topology of a streams group, as its members declare it. Immutable.</summary>
 internal sealed class StreamsTopology
 {
+    private const int SubtopologyBytes = 1024;
+
     private readonly Dictionary<string, string> _readers = [];
 
     public StreamsTopology(StreamsGroupTopologyValue value)
     {
         Value = value;
+        SizeBytes = value.Subtopologies.Sum(Measure);
         Subtopologies = [.. value.Subtopologies.OrderBy(each => each.SubtopologyId, StringComparer.Ordinal)];
         RequiredTopics =
         [
@@ -33,6 +37,9 @@ internal sealed class StreamsTopology
 
     /// <summary>The topology's record.</summary>
     public StreamsGroupTopologyValue Value { get; }
+
+    /// <summary>The estimated memory of the topology and its plan.</summary>
+    public long SizeBytes { get; }
 
     public int Epoch => Value.Epoch;
 
@@ -89,4 +96,22 @@ internal sealed class StreamsTopology
         };
 
     private byte[] Encode() => MessageCodec.Encode(new StreamsGroupTopologyValue { Epoch = Epoch, Subtopologies = [.. Subtopologies] }, 0);
+
+    private static long Measure(Subtopology subtopology) =>
+        SubtopologyBytes
+        + StateSize.Measure(subtopology.SubtopologyId)
+        + GroupSizes.MeasureNames(subtopology.SourceTopics)
+        + GroupSizes.MeasureNames(subtopology.SourceTopicRegex)
+        + GroupSizes.MeasureNames(subtopology.RepartitionSinkTopics)
+        + subtopology.CopartitionGroups.Sum(group =>
+            (3L * GroupSizes.ItemBytes)
+            + (2 * (group.SourceTopics.Count + group.SourceTopicRegex.Count + group.RepartitionSourceTopics.Count))
+        )
+        + subtopology
+            .StateChangelogTopics.Concat(subtopology.RepartitionSourceTopics)
+            .Sum(topic =>
+                (3 * GroupSizes.ItemBytes)
+                + StateSize.Measure(topic.Name)
+                + topic.TopicConfigs.Sum(setting => StreamsMember.MeasurePair(setting.Key, setting.Value))
+            );
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Shares.Delivery;
 
@@ -36,6 +37,9 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         IReadOnlyList<(Uuid TopicId, int Partition)> Added,
         IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten
     ) Changes { get; init; }
+
+    /// <summary>The client, for a request that opens a session.</summary>
+    public ClientIdentity Client { get; init; } = ClientIdentity.Broker;
 
     /// <summary>The place of a parked fetch among those of its group. Lower values are served first.</summary>
     internal long ArrivalOrder { get; private set; }
@@ -141,7 +145,7 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
             _session = session ?? shard.GetOrAdd(groupId).AddSession(memberId);
             if (epoch == OpeningEpoch)
             {
-                _session.Open(Connection);
+                _session.Open(Connection, Client);
             }
 
             _session.AdvanceEpoch();
@@ -163,7 +167,20 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
             return ErrorCode.InvalidRequest;
         }
 
-        return session is not null || shard.Dependencies.SessionSlots.TryTake() ? ErrorCode.None : ErrorCode.ShareSessionLimitReached;
+        return FitsBudget(session) && (session is not null || shard.Dependencies.SessionSlots.TryTake())
+            ? ErrorCode.None
+            : ErrorCode.ShareSessionLimitReached;
+    }
+
+    private bool FitsBudget(ShareSession? session)
+    {
+        if (Budget is null || epoch == ClosingEpoch || shard.Dependencies.SessionBudget is not { } memory)
+        {
+            return true;
+        }
+
+        var bytes = session?.MeasureMissing(Changes.Added) ?? ShareSession.Measure(groupId, memberId, Changes.Added.Count);
+        return bytes == 0 || memory.Admit(bytes, isNew: session is null, session?.Client ?? Client, shard.Loop.NowUs);
     }
 
     private ErrorCode ValidateEpoch(ShareSession? session)
@@ -173,7 +190,9 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
             return ErrorCode.ShareSessionNotFound;
         }
 
-        return epoch == ClosingEpoch || epoch == session.Epoch ? ErrorCode.None : ErrorCode.InvalidShareSessionEpoch;
+        return epoch != ClosingEpoch && epoch != session.Epoch ? ErrorCode.InvalidShareSessionEpoch
+            : FitsBudget(session) ? ErrorCode.None
+            : ErrorCode.ShareSessionLimitReached;
     }
 
     private void Execute(ShareSession session)
@@ -192,6 +211,7 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         {
             session.WaitingFetch?.EndFetch();
             UpdateSession(session);
+            session.Charge();
             session.SetPermissions(IdentifyPermissions(session.Permissions));
             session.Group.Waiters.CollectChanges();
             _budget = budget;

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 
 namespace Barnabas.Cluster.Shares.Sessions;
 
@@ -8,7 +9,11 @@ namespace Barnabas.Cluster.Shares.Sessions;
 /// </summary>
 internal sealed class ShareSession(LocalShareGroup group, string memberId)
 {
+    private const int SessionBytes = 1024,
+        PartitionBytes = 256;
+
     private readonly Dictionary<(Uuid TopicId, int Partition), SessionPartition> _partitions = [];
+    private long _chargedBytes;
 
     public LocalShareGroup Group => group;
 
@@ -29,10 +34,33 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
     /// <summary>Identifies the permissions that authorized the idle partitions.</summary>
     public object? Permissions { get; private set; }
 
-    public void Open(object connection)
+    /// <summary>The client that opened the session.</summary>
+    public ClientIdentity Client { get; private set; } = ClientIdentity.Broker;
+
+    /// <summary>Estimates the memory of a session.</summary>
+    public static long Measure(string groupId, string memberId, int partitions) =>
+        SessionBytes + StateSize.Measure(groupId) + StateSize.Measure(memberId) + ((long)partitions * PartitionBytes);
+
+    /// <summary>Estimates the memory that adding these partitions would take.</summary>
+    public long MeasureMissing(IReadOnlyList<(Uuid TopicId, int Partition)> partitions)
+    {
+        var missing = 0L;
+        for (var i = 0; i < partitions.Count; i++)
+        {
+            missing += _partitions.ContainsKey(partitions[i]) ? 0 : 1;
+        }
+
+        return missing * PartitionBytes;
+    }
+
+    /// <summary>Charges the current partitions to the budget, until <see cref="Clear"/>.</summary>
+    public void Charge() => Charge(Measure(group.Id, memberId, _partitions.Count));
+
+    public void Open(object connection, ClientIdentity client)
     {
         Clear();
         Connection = connection;
+        Client = client.Shorten();
         Epoch = 0;
     }
 
@@ -47,6 +75,7 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
 
         _partitions.Clear();
         Active.Clear();
+        Charge(0);
     }
 
     /// <summary>Activates all partitions if the permissions differ from those of the previous fetch.</summary>
@@ -80,6 +109,15 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
             forgotten.Share?.VerifyLeadership();
             forgotten.Attach(null);
             forgotten.Deactivate();
+        }
+    }
+
+    private void Charge(long bytes)
+    {
+        if (bytes != _chargedBytes)
+        {
+            group.Shard.Dependencies.SessionBudget?.Add(bytes - _chargedBytes);
+            _chargedBytes = bytes;
         }
     }
 }

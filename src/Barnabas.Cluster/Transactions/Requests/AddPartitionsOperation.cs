@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Log;
@@ -39,6 +40,9 @@ public sealed record AddedPartitions(ErrorCode Error, IReadOnlyCollection<TopicP
 public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPartitions> reply)
     : TransactionRequest<AddedPartitions>(reply)
 {
+    // A transaction of this size needs no admission, so that existing applications continue at any usage.
+    private const int GuaranteedPartitions = 64;
+
     private LoopTimer? _wait;
 
     public AddPartitions Request => request;
@@ -46,6 +50,20 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
     /// <inheritdoc/>
     public override ErrorCode Precheck(TransactionConfig config) =>
         request.TransactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(TransactionCoordinator stateMachine)
+    {
+        if (request.VerifyOnly || stateMachine.Find(request.TransactionalId)?.Value.Partitions is not { } partitions)
+        {
+            return default;
+        }
+
+        var absent = request.Partitions.Where(partition => !partitions.Contains(partition)).ToList();
+        return partitions.Count + absent.Count <= GuaranteedPartitions
+            ? default
+            : new StateDemand(new StateSize(Transaction.Measure(absent)));
+    }
 
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Messages;
@@ -28,6 +29,12 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > config.MaxTimeoutMs
             ? ErrorCode.InvalidTransactionTimeout
             : ErrorCode.None;
+
+    /// <inheritdoc/>
+    public override StateDemand GetDemand(TransactionCoordinator stateMachine) =>
+        stateMachine.Find(TransactionalId) is null
+            ? new StateDemand(new StateSize(Transaction.Measure(TransactionalId)), IsNew: true)
+            : default;
 
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)

@@ -120,6 +120,22 @@ public sealed class ClientQuotasTests
         Assert.Null(CreateQuotas(("producer_byte_rate", 1, [("user", "a")])).GetConnectionAccount(IPAddress.Loopback, Start));
     }
 
+    [Fact]
+    public void Clients_share_an_account_while_the_memory_for_accounts_is_used()
+    {
+        var quotas = new ClientQuotas(new QuotaWindow(11, 1), new QuotaWindow(11, 1), maxBytes: 100_000);
+        Change(quotas, ("producer_byte_rate", 1000, [("client-id", null)]));
+        var prefix = new string('x', 10_000);
+        for (var i = 0; i < 50; i++)
+        {
+            GetAccounts(quotas, $"{prefix}{i}").Charge(ApiKey.Produce, 1000, 50, 0, Start);
+        }
+
+        Assert.Equal(5, quotas.Accounts.Count());
+        var later = Start + (3600 * Second);
+        Assert.NotSame(GetAccounts(quotas, $"{prefix}a", now: later).Produced, GetAccounts(quotas, $"{prefix}b", now: later).Produced);
+    }
+
     private static ClientQuotaAccounts GetAccounts(ClientQuotas quotas, string clientId, string user = "alice", long now = Start) =>
         quotas.GetAccounts(null, user, Encoding.UTF8.GetBytes(clientId), now)!;
 

@@ -1,0 +1,92 @@
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Features;
+using Barnabas.Broker.Logging;
+using Barnabas.Cluster.Budgets;
+using Barnabas.Cluster.Partitions;
+
+namespace Barnabas.Broker.Budgets;
+
+/// <summary>Divides a broker's heap among the kinds of state that clients create, and logs rejections. Thread-safe.</summary>
+internal sealed class BrokerBudgets : BrokerFeature
+{
+    private const string PercentKey = "barnabas.client.state.budget.percent";
+    private const long MinMemoryBytes = 32 << 20,
+        UnknownMemoryBytes = 1L << 36;
+
+    private static readonly (ClientStateKind Kind, int Divisor, string Name, string Remedy)[] Kinds =
+    [
+        (ClientStateKind.Groups, 4, "groups and committed offsets", "Delete unused groups"),
+        (ClientStateKind.Members, 16, "group members", "Stop the client if it abandons members"),
+        (ClientStateKind.TransactionalIds, 8, "transactional IDs", "Reuse the IDs, lower transactional.id.expiration.ms"),
+        (ClientStateKind.ShareState, 32, "share partitions", "Delete unused share groups"),
+        (ClientStateKind.ProducerIds, 4, "producer IDs", "Reuse producers instead of creating one for each request"),
+        (ClientStateKind.FetchSessions, 16, "fetch sessions", "The consumer continues without a session. Run fewer consumers"),
+        (ClientStateKind.ShareSessions, 32, "share sessions", "Run fewer share consumers"),
+    ];
+
+    private readonly StateBudget[] _budgets = new StateBudget[Kinds.Length];
+
+    /// <summary>Creates the budgets.</summary>
+    /// <param name="broker">The broker.</param>
+    /// <param name="memoryBytes">The heap limit, or 0 if it is unknown.</param>
+    /// <param name="isLowOnMemory">Returns whether the heap is nearly exhausted.</param>
+    public BrokerBudgets(BrokerContext broker, long memoryBytes, Func<bool> isLowOnMemory)
+    {
+        foreach (var (kind, divisor, name, remedy) in Kinds)
+        {
+            _budgets[(int)kind] = new StateBudget(kind, GetBytes(broker.Config, memoryBytes, divisor))
+            {
+                // A producer that gets no ID cannot send anything, so low memory alone must not stop it. Its budget still applies.
+                IsLowOnMemory = kind == ClientStateKind.ProducerIds ? static () => false : isLowOnMemory,
+                Report = status => Warn(broker.Log, status, name, remedy, isLowOnMemory()),
+            };
+        }
+
+        Producers = new ProducerMeter(
+            new Loop("producer-budget", broker.Threads.Background, broker.Clock),
+            broker.Replicas.Table,
+            this[ClientStateKind.ProducerIds],
+            broker.Config.Int("barnabas.producer.id.min.idle.ms")
+        );
+    }
+
+    /// <summary>Counts and evicts producer state.</summary>
+    public ProducerMeter Producers { get; }
+
+    /// <summary>Returns the budget of a kind of state.</summary>
+    public StateBudget this[ClientStateKind kind] => _budgets[(int)kind];
+
+    /// <summary>Returns the memory for quota accounts, which a controller has too.</summary>
+    public static long GetQuotaBytes(BrokerConfig config, long memoryBytes) => GetBytes(config, memoryBytes, divisor: 32);
+
+    /// <summary>Returns the usage, the budget and the rejections of each kind of state.</summary>
+    public IReadOnlyList<StateBudgetStatus> GetStatus() => Array.ConvertAll(_budgets, budget => budget.GetStatus());
+
+    /// <inheritdoc/>
+    public override void Start() => Producers.Start();
+
+    /// <inheritdoc/>
+    public override void OnReplica(Replica replica, bool isPresent) => Producers.OnReplica(replica);
+
+    /// <inheritdoc/>
+    public override void Stop() => Producers.Stop();
+
+    private static long GetBytes(BrokerConfig config, long memoryBytes, int divisor) =>
+        (memoryBytes > 0 ? Math.Max(memoryBytes, MinMemoryBytes) : UnknownMemoryBytes) / divisor * config.Int(PercentKey) / 100;
+
+    private static void Warn(OperatorLog log, StateBudgetStatus status, string name, string remedy, bool isLowOnMemory)
+    {
+        static string Describe(ClientIdentity client) =>
+            $"principal {client.Principal}, client ID '{client.ClientId.ReplaceLineEndings(" ")}', host {client.Host}";
+
+        var (last, most) = (status.LastRejected!, status.MostRejected);
+        log.Warn(
+            "budgets",
+            $"rejected a request that adds {name} from {Describe(last)}: they use {status.UsedBytes} bytes of a budget of "
+                + $"{status.BudgetBytes}{(isLowOnMemory ? ", and the heap is nearly exhausted" : "")}. "
+                + $"Rejections since startup: {status.Rejections}{(most is null || most == last ? "" : $", mostly from {Describe(most)}")}. "
+                + $"{remedy}, or raise the memory limit or {PercentKey}"
+        );
+    }
+}
