@@ -81,11 +81,12 @@ internal sealed class BrokerBudgets : BrokerFeature
             $"principal {client.Principal}, client ID '{client.ClientId.ReplaceLineEndings(" ")}', host {client.Host}";
 
         var (last, most) = (status.LastRejected!, status.MostRejected);
+        var mostly = most is null || most == last ? "" : $", mostly from {Describe(most)}";
         log.Warn(
             "budgets",
             $"rejected a request that adds {name} from {Describe(last)}: they use {status.UsedBytes} bytes of a budget of "
                 + $"{status.BudgetBytes}{(isLowOnMemory ? ", and the heap is nearly exhausted" : "")}. "
-                + $"Rejections since startup: {status.Rejections}{(most is null || most == last ? "" : $", mostly from {Describe(most)}")}. "
+                + $"Rejections since startup: {status.Rejections}{mostly}. "
                 + $"{remedy}, or raise the memory limit or {PercentKey}"
         );
     }

@@ -57,7 +57,7 @@ internal abstract class HeartbeatGroup(string id) : Group(id)
 
     public abstract GroupMember? FindMember(string memberId);
 
-    /// <summary>Estimates the memory of the member with this member ID or instance ID, without its assignment. Null if there is none.</summary>
+    /// <summary>Estimates the memory of a known member without its assignment, or returns null for an unknown one.</summary>
     public abstract long? MeasureMember(string memberId, string? instanceId);
 
     /// <summary>Adds the records that remove an existing member permanently.</summary>
