@@ -134,7 +134,7 @@ internal static class ConfigurationPage
     /// <summary>The sections for broker keys. A key belongs to the first section whose pattern matches its name.</summary>
     private static readonly (string Title, string Pattern)[] Subjects =
     [
-        ("Node", @"^(process\.roles|node\.id|broker\.(id|rack)|config\.providers|barnabas\.http\.)"),
+        ("Node", @"^(process\.roles|node\.id|broker\.(id|rack)|config\.providers|barnabas\.(http|client\.state)\.)"),
         ("Schema registry", @"^barnabas\.(registry|schemas)\."),
         ("Web console", @"^barnabas\.console\."),
         ("Listeners", @"listener|^security\.inter\.broker|^barnabas\.insecure\."),
@@ -155,7 +155,7 @@ internal static class ConfigurationPage
         ("Share groups", @"^(group\.share|share|errors\.deadletterqueue)\."),
         ("Streams groups", @"^group\.streams\."),
         ("Consumer groups and offsets", @"^(group|offsets?)\."),
-        ("Transactions and producers", @"^(transaction|producer\.id|add\.partitions)"),
+        ("Transactions and producers", @"^(transaction|(barnabas\.)?producer\.id|add\.partitions)"),
         ("Delayed messages", @"^barnabas\.schedule\."),
         ("Quotas", @"quota\."),
         ("TLS", @"^(barnabas\.)?ssl\."),

@@ -56,7 +56,7 @@ public sealed class ClientStateTests : IAsyncDisposable
     }
 
     [Fact]
-    [ConfigKey(Percent)]
+    [ConfigKey("barnabas.client.state.budget.percent")]
     public async Task State_above_the_budget_loads_and_keeps_working()
     {
         await StartAsync($"{Percent}=100");
@@ -174,6 +174,34 @@ public sealed class ClientStateTests : IAsyncDisposable
         var producer = Init("t0");
         Assert.Equal(ErrorCode.None, Commit("g"));
         Assert.Equal(ErrorCode.None, CommitInTransaction("t0", producer, "g", ""));
+    }
+
+    [Fact]
+    public async Task Large_transaction_is_rejected_at_the_limit_and_a_small_one_is_not()
+    {
+        await StartAsync();
+        LoadCoordinator(1, ClientStateKind.TransactionalIds);
+        var topic = new string('x', 249);
+        _node.CreateTopic(topic, 70);
+        var producers = new[] { Init("t0"), Init("t1") };
+        ErrorCode Add(int index, int count) =>
+            _client
+                .Call<AddPartitionsToTxnResponse>(
+                    new AddPartitionsToTxnRequest
+                    {
+                        V3AndBelowTransactionalId = $"t{index}",
+                        V3AndBelowProducerId = producers[index].ProducerId,
+                        V3AndBelowProducerEpoch = producers[index].ProducerEpoch,
+                        V3AndBelowTopics = [new() { Name = topic, Partitions = [.. Enumerable.Range(0, count)] }],
+                    },
+                    3
+                )
+                .ResultsByTopicV3AndBelow[0]
+                .ResultsByPartition[0]
+                .PartitionErrorCode;
+        Assert.Equal(ErrorCode.None, Add(0, 70));
+        Assert.Equal(Rejected, Add(1, 70));
+        Assert.Equal(ErrorCode.None, Add(1, 64));
     }
 
     [Fact]
