@@ -41,6 +41,9 @@ public enum ConditionKind : sbyte
 
     /// <summary>The node's metadata log or its snapshot is corrupt or incomplete.</summary>
     MetadataDamaged,
+
+    /// <summary>The broker rejects new state of clients, because its budget is used up. The subject is the kind of state.</summary>
+    BudgetReached,
 }
 
 /// <summary>How urgent a condition is. The numbers are sent to clients.</summary>

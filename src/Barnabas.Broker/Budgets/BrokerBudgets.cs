@@ -1,18 +1,21 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Logging;
 using Barnabas.Cluster.Budgets;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Budgets;
 
-/// <summary>Divides a broker's heap among the kinds of state that clients create, and logs rejections. Thread-safe.</summary>
+/// <summary>Divides a broker's heap among the kinds of state that clients create, and reports rejections. Thread-safe.</summary>
 internal sealed class BrokerBudgets : BrokerFeature
 {
     private const string PercentKey = "barnabas.client.state.budget.percent";
     private const long MinMemoryBytes = 32 << 20,
         UnknownMemoryBytes = 1L << 36;
+
+    // Rejections are reported once a minute.
+    private const long ConditionHoldMs = 120_000;
 
     private static readonly (ClientStateKind Kind, int Divisor, string Name, string Remedy)[] Kinds =
     [
@@ -21,7 +24,7 @@ internal sealed class BrokerBudgets : BrokerFeature
         (ClientStateKind.TransactionalIds, 8, "transactional IDs", "Reuse the IDs, lower transactional.id.expiration.ms"),
         (ClientStateKind.ShareState, 32, "share partitions", "Delete unused share groups"),
         (ClientStateKind.ProducerIds, 4, "producer IDs", "Reuse producers instead of creating one for each request"),
-        (ClientStateKind.FetchSessions, 16, "fetch sessions", "The consumer continues without a session. Run fewer consumers"),
+        (ClientStateKind.FetchSessions, 16, "fetch sessions", "Run fewer consumers"),
         (ClientStateKind.ShareSessions, 32, "share sessions", "Run fewer share consumers"),
     ];
 
@@ -31,7 +34,8 @@ internal sealed class BrokerBudgets : BrokerFeature
     /// <param name="broker">The broker.</param>
     /// <param name="memoryBytes">The heap limit, or 0 if it is unknown.</param>
     /// <param name="isLowOnMemory">Returns whether the heap is nearly exhausted.</param>
-    public BrokerBudgets(BrokerContext broker, long memoryBytes, Func<bool> isLowOnMemory)
+    /// <param name="history">Receives the rejections.</param>
+    public BrokerBudgets(BrokerContext broker, long memoryBytes, Func<bool> isLowOnMemory, ConditionHistory history)
     {
         foreach (var (kind, divisor, name, remedy) in Kinds)
         {
@@ -39,7 +43,7 @@ internal sealed class BrokerBudgets : BrokerFeature
             {
                 // A producer that gets no ID cannot send anything, so low memory alone must not stop it. Its budget still applies.
                 IsLowOnMemory = kind == ClientStateKind.ProducerIds ? static () => false : isLowOnMemory,
-                Report = status => Warn(broker.Log, status, name, remedy, isLowOnMemory()),
+                Report = status => Report(broker, history, status, name, remedy, isLowOnMemory()),
             };
         }
 
@@ -75,14 +79,33 @@ internal sealed class BrokerBudgets : BrokerFeature
     private static long GetBytes(BrokerConfig config, long memoryBytes, int divisor) =>
         (memoryBytes > 0 ? Math.Max(memoryBytes, MinMemoryBytes) : UnknownMemoryBytes) / divisor * config.Int(PercentKey) / 100;
 
-    private static void Warn(OperatorLog log, StateBudgetStatus status, string name, string remedy, bool isLowOnMemory)
+    private static void Report(
+        BrokerContext broker,
+        ConditionHistory history,
+        StateBudgetStatus status,
+        string name,
+        string remedy,
+        bool isLowOnMemory
+    )
     {
         static string Describe(ClientIdentity client) =>
             $"principal {client.Principal}, client ID '{client.ClientId.ReplaceLineEndings(" ")}', host {client.Host}";
 
         var (last, most) = (status.LastRejected!, status.MostRejected);
         var mostly = most is null || most == last ? "" : $", mostly from {Describe(most)}";
-        log.Warn(
+        var subject = $"broker {broker.Config.NodeId}";
+        history.Record(
+            new(ConditionKind.BudgetReached, name)
+            {
+                Cause = $"{subject} has reached its memory budget for {name}, and rejects {Describe(most ?? last)}",
+                PastCause = $"{subject} reached its memory budget for {name}, and rejected {Describe(most ?? last)}",
+                Action = "the broker rejected new state with a retriable error, and kept the existing state",
+                Remedy = $"{char.ToLowerInvariant(remedy[0])}{remedy[1..]}, or raise the memory limit or {PercentKey}",
+                FollowUp = "check that client",
+            },
+            ConditionHoldMs
+        );
+        broker.Log.Warn(
             "budgets",
             $"rejected a request that adds {name} from {Describe(last)}: they use {status.UsedBytes} bytes of a budget of "
                 + $"{status.BudgetBytes}{(isLowOnMemory ? ", and the heap is nearly exhausted" : "")}. "

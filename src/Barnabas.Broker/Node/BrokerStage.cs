@@ -108,7 +108,6 @@ internal sealed class BrokerStage
         var admin = metadata.Admin;
         var featureRandom = random.Split();
         _broker = new BrokerContext(config, metadata.Live, metadata.Driver.Publisher, Logs.Replicas, threads, clock, dependencies.Log);
-        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
         _traffic = new BrokerTraffic(hasMetrics: config.HttpListen is not null);
         _connections = CreateConnections();
         _metricsConnections = CreateConnections();
@@ -120,7 +119,8 @@ internal sealed class BrokerStage
         var readAheadLoops = CreateRequestLoops("read-ahead", INodeThreads.ReadingThreads - coldLoops.Length, _broker.Threads.Reading);
         _backgroundReader = new BackgroundReader(new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes));
 
-        Budgets = new BrokerBudgets(_broker, dependencies.MemoryBytes, dependencies.IsLowOnMemory);
+        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
+        Budgets = new BrokerBudgets(_broker, dependencies.MemoryBytes, dependencies.IsLowOnMemory, Conditions);
         Coordinators = new BrokerCoordinators(
             _broker,
             new()

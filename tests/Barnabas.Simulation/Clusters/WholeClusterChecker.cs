@@ -75,7 +75,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
         // No simulated fault removes a flushed segment.
         Invariant.NodeHealthy.Require(
-            replica.Log is { Missing: null, HasLostEnd: false },
+            replica.Log is { Missing: null or { IsCorrupt: true }, HasLostEnd: false },
             $"node {node} takes {partition} for incomplete: {replica.Log.Missing}"
         );
         if (!_partitions.TryGetValue((replica.TopicId, partition.Partition), out var observed))

@@ -195,6 +195,9 @@ internal sealed class WholeClusterWorld
     /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
     public Action<ClusterFaultInjector>? DirectedFault { get; init; }
 
+    /// <summary>The partitions that have had a corrupt replica.</summary>
+    public HashSet<string> Corrupted { get; } = [];
+
     /// <summary>Wraps each handler of the broker listeners, to plant the bugs of another scenario.</summary>
     public Func<IRequestHandler, IRequestHandler> WrapBrokerHandler { get; init; } = handler => handler;
 

@@ -45,6 +45,7 @@ internal static class CorruptionInjector
         var (segment, batch) = (view.Segments[slice.SegmentIndex], Checkers.LoggedBatch.Read(bytes, Marked)[0]);
         world.Log($"a batch of {chosen.Partition} at offset {batch.BaseOffset} is corrupt on node {node.Key.Id}");
         world.Faults.Add(Marked);
+        world.Corrupted.Add($"{chosen.Partition}");
         node.Corrupted.Add($"{chosen.Partition}");
         segment.AddCorruptRange(new(segment.BaseOffset, slice.Bytes.Position, slice.Bytes.End, batch.BaseOffset, batch.LastOffset + 1));
         chosen.Suspect(offset);

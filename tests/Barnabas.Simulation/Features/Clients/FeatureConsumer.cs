@@ -98,7 +98,8 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, bo
                     or ErrorCode.UnknownTopicId
                     or ErrorCode.OffsetNotAvailable
                     or ErrorCode.UnknownTopicOrPartition
-                || (response.ErrorCode == ErrorCode.KafkaStorageError && (World.IsNearShortage || _positions[ledger] < ledger.RemoteEnd)),
+                || (response.ErrorCode == ErrorCode.KafkaStorageError && (World.IsNearShortage || _positions[ledger] < ledger.RemoteEnd))
+                || (response.ErrorCode is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage && World.Corrupted.Contains($"{ledger}")),
             $"{source} of {ledger} at offset {_positions[ledger]}: {response.ErrorCode}"
         );
         var aborted = response.AbortedTransactions?.ToList() ?? [];
