@@ -99,7 +99,10 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, bo
                     or ErrorCode.OffsetNotAvailable
                     or ErrorCode.UnknownTopicOrPartition
                 || (response.ErrorCode == ErrorCode.KafkaStorageError && (World.IsNearShortage || _positions[ledger] < ledger.RemoteEnd))
-                || (response.ErrorCode is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage && World.Corrupted.Contains($"{ledger}")),
+                || (
+                    response.ErrorCode is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage
+                    && World.Corrupted.Any($"{ledger}".EndsWith)
+                ),
             $"{source} of {ledger} at offset {_positions[ledger]}: {response.ErrorCode}"
         );
         var aborted = response.AbortedTransactions?.ToList() ?? [];

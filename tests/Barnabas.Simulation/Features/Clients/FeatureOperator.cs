@@ -114,7 +114,7 @@ internal sealed class FeatureOperator(FeatureSite site, Randomness random) : Clu
             World.Log($"moving {topic}-{partition} on node {node} to {path}: {error}");
             Invariant.ExpectedErrors.Require(
                 error is null or ErrorCode.None or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition
-                    || (error == ErrorCode.KafkaStorageError && World.IsNearShortage),
+                    || (error == ErrorCode.KafkaStorageError && (World.IsNearShortage || World.Corrupted.Contains($"{topic}-{partition}"))),
                 $"moving {topic}-{partition} on node {node} to {path}: {error}"
             );
             Backoff();
