@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
@@ -12,14 +13,16 @@ namespace Barnabas.Compare;
 /// <summary>
 /// Runs the selected workloads on the brokers in turn, and removes their processes and data afterwards. Owned by the main thread.
 /// </summary>
-internal sealed class Comparison(Options options) : IDisposable
+/// <param name="options">The command line.</param>
+/// <param name="lane">Above 0 for the additional instances that --parallel needs, each of which another thread owns.</param>
+internal sealed class Comparison(Options options, int lane = 0) : IDisposable
 {
     private const long MiB = 1 << 20;
     private const int SettleStepMs = 50,
         MaxSettleSteps = 40;
 
-    private readonly string _folder = Path.Combine(options.Data, $"compare-{Environment.ProcessId}");
-    private readonly BarnabasBuild _build = BarnabasBuild.Read(options.Program);
+    private readonly string _folder = Path.Combine(options.Data, $"compare-{Environment.ProcessId}{(lane > 0 ? $"-{lane}" : "")}");
+    private readonly BarnabasBuild? _build = options.UsesBarnabas ? BarnabasBuild.Read(options.Program) : null;
     private readonly List<Contender> _running = [];
     private readonly List<MemoryLimit> _limits = [];
     private BrokerSetup? _setup;
@@ -46,38 +49,35 @@ internal sealed class Comparison(Options options) : IDisposable
     public int Run()
     {
         var saved = File.Exists(options.Output) ? Results.Load(options.Output) : Results.Empty();
-        Directory.CreateDirectory(_folder);
-        var (watch, failed) = (Stopwatch.StartNew(), new List<string>());
-        foreach (var workload in options.Workloads.TakeWhile(_ => !Wait.IsInterrupted))
+        var (watch, failed) = (Stopwatch.StartNew(), new ConcurrentQueue<string>());
+        var waiting = new ConcurrentQueue<Workload>(options.Workloads.OrderBy(each => options.Parallelism > 1 ? -each.MaxSeconds : 0));
+        void Save(Workload workload, WorkloadResult result)
         {
-            try
+            lock (saved)
             {
-                Console.Error.WriteLine($"[{watch.Elapsed:h\\:mm\\:ss}] {workload.Name}: {workload.Label}");
-                var result = Measure(workload);
                 Results.Workloads[workload.Name] = saved.Workloads[workload.Name] = result;
                 ConsoleReport.Print(workload, result);
                 saved.Save(options.Output);
             }
-            catch (NotSupportedException reason)
-            {
-                Console.Error.WriteLine($"compare: skipped {workload.Name}: {reason.Message}");
-                StopBrokers();
-            }
-            catch (Exception error) when (Wait.IsInterrupted || IsEnvironmentFailure(error))
-            {
-                if (!Wait.IsInterrupted)
-                {
-                    failed.Add(workload.Name);
-                    Console.Error.WriteLine($"compare: {workload.Name} failed: {error.Message}");
-                }
+        }
 
-                StopBrokers();
-            }
+        var others = Enumerable.Range(1, options.Parallelism - 1).Select(number => new Comparison(options, number)).ToList();
+        try
+        {
+            var running = others.ConvertAll(other =>
+                Task.Factory.StartNew(() => other.RunLane(waiting, failed, watch, Save), TaskCreationOptions.LongRunning)
+            );
+            RunLane(waiting, failed, watch, Save);
+            Task.WhenAll(running).GetAwaiter().GetResult();
+        }
+        finally
+        {
+            others.ForEach(other => other.Dispose());
         }
 
         var outcome =
             Wait.IsInterrupted ? "interrupted"
-            : failed.Count > 0 ? $"{string.Join(", ", failed)} failed"
+            : !failed.IsEmpty ? $"{string.Join(", ", failed)} failed"
             : "done";
         Console.Error.WriteLine($"[{watch.Elapsed:h\\:mm\\:ss}] {outcome}{(Results.Workloads.Count > 0 ? $"; see {options.Output}" : "")}");
         return Wait.IsInterrupted ? 130 : Math.Min(failed.Count, 1);
@@ -94,11 +94,39 @@ internal sealed class Comparison(Options options) : IDisposable
         }
     }
 
+    private void RunLane(ConcurrentQueue<Workload> waiting, ConcurrentQueue<string> failed, Stopwatch watch, Action<Workload, WorkloadResult> save)
+    {
+        Directory.CreateDirectory(_folder);
+        while (!Wait.IsInterrupted && waiting.TryDequeue(out var workload))
+        {
+            try
+            {
+                Console.Error.WriteLine($"[{watch.Elapsed:h\\:mm\\:ss}] {workload.Name}: {workload.Label}");
+                save(workload, Measure(workload));
+            }
+            catch (NotSupportedException reason)
+            {
+                Console.Error.WriteLine($"compare: skipped {workload.Name}: {reason.Message}");
+                StopBrokers();
+            }
+            catch (Exception error) when (Wait.IsInterrupted || IsEnvironmentFailure(error))
+            {
+                if (!Wait.IsInterrupted)
+                {
+                    failed.Enqueue(workload.Name);
+                    Console.Error.WriteLine($"compare: {workload.Name} failed: {error.Message}");
+                }
+
+                StopBrokers();
+            }
+        }
+    }
+
     private WorkloadResult Measure(Workload workload)
     {
         string?[] candidates =
         [
-            Contender.Barnabas,
+            options.UsesBarnabas ? Contender.Barnabas : null,
             options.Baseline is not null || (options.BaselineClient is not null && workload is ClientWorkload) ? Contender.Baseline : null,
             options.UsesKafka && workload.Setup.Peer is not null ? Contender.Kafka : null,
         ];
@@ -113,6 +141,7 @@ internal sealed class Comparison(Options options) : IDisposable
         {
             Machine = Linux.DescribeMachine(),
             Barnabas = _build,
+            Parallelism = workload.IsIsolated ? options.Parallelism : null,
             Scale = options.Scale,
             Seconds = workload.IsTimed ? options.Seconds : null,
             Settings = options.Settings,
@@ -163,7 +192,7 @@ internal sealed class Comparison(Options options) : IDisposable
                 Settle();
                 var pausedBefore = BrokerProgram.ReadGcPauseSeconds(_folder);
                 var seconds = Wait.Time(() => Attribute(contender, () => result.Add(contender.Name, workload.Run(contender))));
-                if (contender.IsPeer && workload.Setup.IncludesKafka)
+                if (contender.IsPeer && workload.Setup.IncludesKafka && !workload.IsIsolated)
                 {
                     kafkaSeconds += seconds * contender.Nodes.Length;
                     pauseSeconds += BrokerProgram.ReadGcPauseSeconds(_folder) - pausedBefore;

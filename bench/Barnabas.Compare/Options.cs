@@ -32,6 +32,8 @@ internal sealed class Options
               --baseline-client FILE
                                   also run the section "client" with the .NET client of this Barnabas.Compare.dll, from another checkout
               --no-kafka          omit Kafka and the other peers; the Java clients still need KAFKA_HOME
+              --only-kafka        omit Barnabas; only for outages, whose published figures of Kafka a later run with --no-kafka keeps
+              --parallel N        run up to N outages concurrently (default: 1)
               --data DIRECTORY    where the brokers store their data during the run (default: artifacts)
               --output FILE       merge the results into this file (default: artifacts/compare.json)
               --from FILE         measure nothing, and print the results in this file
@@ -70,6 +72,10 @@ internal sealed class Options
 
     public bool UsesKafka { get; private set; } = true;
 
+    public bool UsesBarnabas { get; private set; } = true;
+
+    public int Parallelism { get; private set; } = 1;
+
     public string Data { get; private set; } = Path.Combine(BrokerProgram.RepositoryRoot, "artifacts");
 
     public string Output { get; private set; } = Path.Combine(BrokerProgram.RepositoryRoot, "artifacts/compare.json");
@@ -101,6 +107,16 @@ internal sealed class Options
         if (options.From is not null && !arguments.Any(argument => argument.StartsWith("--only", StringComparison.Ordinal)))
         {
             options.Workloads = Catalog.All;
+        }
+
+        if (!options.UsesBarnabas && !options.UsesKafka)
+        {
+            throw new UsageException("--only-kafka and --no-kafka exclude each other");
+        }
+
+        if ((options.Parallelism > 1 || !options.UsesBarnabas) && options.Workloads.FirstOrDefault(each => !each.IsIsolated) is { } shared)
+        {
+            throw new UsageException($"--parallel and --only-kafka apply only to outages, but {shared.Name} is selected. Pass --only outages.");
         }
 
         foreach (var workload in options.Publishes && options.From is null ? options.Workloads : [])
@@ -142,6 +158,8 @@ internal sealed class Options
             "--baseline" => Baseline = RequireFile(name, value()),
             "--baseline-client" => BaselineClient = RequireFile(name, value()),
             "--no-kafka" => UsesKafka = false,
+            "--only-kafka" => UsesBarnabas = false,
+            "--parallel" => Parallelism = (int)ParseNumber(name, value(), 1, 16),
             "--data" => Data = Path.GetFullPath(value()),
             "--output" => Output = Path.GetFullPath(value()),
             "--from" => From = RequireFile(name, value()),

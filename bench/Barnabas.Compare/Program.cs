@@ -88,7 +88,7 @@ static (Results Results, int ExitCode) Measure(Options options)
         RequireKafka("java", ", or pass --no-kafka.");
     }
 
-    if (options.Program is null)
+    if (options.Program is null && options.UsesBarnabas)
     {
         Run(Path.Combine(BrokerProgram.RepositoryRoot, "bench/build"), [], showsErrors: true);
     }

@@ -125,6 +125,21 @@ internal sealed class BenchBroker : IDisposable
         }
     }
 
+    /// <summary>Returns whether the broker responds to ApiVersions. It waits if the broker listens but is still starting.</summary>
+    public bool Responds()
+    {
+        try
+        {
+            using var client = new LoadClient(Port, Host);
+            client.ApiVersions();
+            return true;
+        }
+        catch (Exception error) when (error is SocketException or EndOfStreamException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Kills the broker and deletes its data. It can then start again.</summary>
     public void Reset()
     {
@@ -178,19 +193,5 @@ internal sealed class BenchBroker : IDisposable
         }
 
         Configure($"{_setup.Settings} {(_program.Format is null ? _setup.BarnabasSettings : _setup.KafkaSettings)}");
-    }
-
-    private bool Responds()
-    {
-        try
-        {
-            using var client = new LoadClient(Port, Host);
-            client.ApiVersions();
-            return true;
-        }
-        catch (Exception error) when (error is SocketException or EndOfStreamException)
-        {
-            return false;
-        }
     }
 }

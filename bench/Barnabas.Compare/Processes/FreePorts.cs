@@ -5,7 +5,7 @@ namespace Barnabas.Compare.Processes;
 
 /// <summary>
 /// Finds free loopback ports below Linux's ephemeral range, so that no outgoing connection takes the port of a broker that is restarting.
-/// Owned by the main thread.
+/// Thread-safe.
 /// </summary>
 internal static class FreePorts
 {
@@ -18,7 +18,7 @@ internal static class FreePorts
     {
         for (var attempt = 1; ; attempt++)
         {
-            var port = First + (_next++ % Count);
+            var port = First + (Interlocked.Increment(ref _next) % Count);
             try
             {
                 using var listener = new TcpListener(IPAddress.Loopback, port);

@@ -85,12 +85,18 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric DotNetReads = new("dotnet_read_s", "No reads, Barnabas's client", " s");
     public static readonly Metric LateP90 = new("late_p90_ms", "Produce p90 after the first 30 s", " ms");
     public static readonly Metric Unreadable = new("unreadable_s", "No complete replay", " s");
+    public static readonly Metric NewClients = new("new_client_s", "No service for new clients", " s");
+    public static readonly Metric Repair = new("repair_s", "Time until the replica is intact", " s");
+    public static readonly Metric Rewritten = new("rewritten_mib", "Segments rewritten for that", " MiB");
+    public static readonly Metric Recovery = new("recovery_s", "No service after the fault's end", " s");
+    public static readonly Metric Attempts = new("attempts", "Attempts of the flood", "", IsHigherBetter: null);
     public static readonly Metric Observed = new("observed_s", "Observed for", " s", IsHigherBetter: null);
     public static readonly Metric FailedSends = new("failed_sends", "Failed sends", "");
     public static readonly Metric Lost = new("lost_records", "Lost, unreadable or altered records", "");
     public static readonly Metric Duplicates = new("duplicates", "Records stored twice", "");
     public static readonly Metric DamagedReplicas = new("damaged_replicas", "Replicas that stay damaged", "");
     public static readonly Metric Exits = new("exits", "Exits of nodes", "");
+    public static readonly Metric Diagnosed = new("diagnosed", "Named by doctor", "", IsHigherBetter: true);
 
     /// <summary>All metrics, in the order of their declarations, in which tables list them.</summary>
     public static Metric[] All { get; } =
@@ -98,6 +104,9 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
 
     /// <summary>Whether the value is CPU time for a fixed amount of work, which falls while a JVM warms up.</summary>
     public bool IsCpuCost { get; private init; }
+
+    /// <summary>The companion whose value is 1 if the observation ended before this metric's period did. No table lists it.</summary>
+    internal Metric Unfinished => this with { Key = $"{Key}_unfinished" };
 
     /// <summary>Formats a number with three significant digits, and at most two decimals.</summary>
     public static string FormatNumber(double value)
@@ -133,6 +142,9 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
 internal sealed class Samples(IEnumerable<double> values)
 {
     private readonly double[] _sorted = [.. values.Order()];
+
+    /// <summary>Whether the observation of some round ended early, so that the true value is higher.</summary>
+    public bool IsLowerBound { get; init; }
 
     public double Min => _sorted[0];
 

@@ -16,6 +16,9 @@ internal sealed class WorkloadResult
     /// <summary>Kafka's version, or null if Kafka did not run.</summary>
     public string? Kafka { get; init; }
 
+    /// <summary>The value of --parallel, or null if it does not apply.</summary>
+    public int? Parallelism { get; init; }
+
     public required double Scale { get; init; }
 
     /// <summary>The duration of a round, or null if a round is one pass over a fixed amount of work.</summary>
@@ -67,7 +70,9 @@ internal sealed class WorkloadResult
 
     /// <summary>Returns the values of a metric, or null if it was not measured.</summary>
     public Samples? Find(string contender, Metric metric) =>
-        Rounds.GetValueOrDefault(contender)?.GetValueOrDefault(metric.Key) is { Count: > 0 } values ? new Samples(values) : null;
+        Rounds.GetValueOrDefault(contender)?.GetValueOrDefault(metric.Key) is { Count: > 0 } values 
+            ? new Samples(values) { IsLowerBound = Rounds[contender].GetValueOrDefault(metric.Unfinished.Key)?.Contains(1) == true }
+            : null;
 }
 
 /// <summary>The contents of a results file. Owned by the main thread.</summary>

@@ -35,6 +35,15 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <summary>Whether the peer runs with <see cref="Contender.HeapMiB"/>.</summary>
     public virtual bool SetsPeerHeap => setup.IncludesKafka;
 
+    /// <summary>
+    /// Whether a run shares nothing with other runs and mostly waits for timeouts. Such runs may overlap, and each program may be measured
+    /// on a different day.
+    /// </summary>
+    public virtual bool IsIsolated => false;
+
+    /// <summary>The limit of a run's measurement, if it has one. Concurrent runs start with the longest, so that they end together.</summary>
+    public virtual int MaxSeconds => 0;
+
     /// <summary>Describes what a timed round measures, given the value of --seconds.</summary>
     public virtual string DescribeRound(double seconds) => $"{seconds} s";
 

@@ -141,8 +141,8 @@ internal static class OutageCatalog
         new(name, title, cluster => Cause(() => cluster.RestartVictim(changeData, crashes)))
         {
             DamagesFiles = true,
-            MinSeconds = 40,
-            MaxSeconds = 60,
+            MinSeconds = 30,
+            MaxSeconds = 50,
         };
 
     private static Outage DamageHistory(string name, string title, Action<string[]> damage) =>

@@ -16,8 +16,11 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
     /// <summary>The time after which a slow disk must no longer affect the latency.</summary>
     private const int AdaptationSeconds = 30;
 
+    /// <summary>The limit for a node's start, and for the clients to resume after the end of the fault.</summary>
+    private const int PatienceSeconds = 60;
+
     private readonly LabCluster _cluster = new(plan, outage);
-    private readonly Probe[] _probes = [new LibrdkafkaProbe(), new JavaProbe(plan.Folder, plan.Java), new DotNetProbe()];
+    private readonly Probe[] _probes = [new LibrdkafkaProbe(), new JavaProbe(plan.ClassFolder, plan.Java), new DotNetProbe()];
     private readonly List<(Metric Metric, double Value)> _results = [];
 
     /// <summary>Prints one line with the key and the value of each metric.</summary>
@@ -42,11 +45,17 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         var history = await PrepareAsync();
         var start = ProbeLedger.Now;
         var fault = outage.Begin(_cluster);
-        var repair = history is null ? null : Task.Run(() => WatchRepair(history, start));
+
+        // A JVM starts slowly, and damaged files have no effect before that. Each program is observed equally long after its start.
+        var launched = ProbeLedger.Now;
+        var responding = history is null ? Task.CompletedTask : Task.Run(() => WaitForVictim(launched + PatienceSeconds));
+        Observe(PatienceSeconds, () => responding.IsCompleted || _cluster.Exits > 0);
+        var effective = history is null ? start : ProbeLedger.Now;
+        var repair = history is null ? null : Task.Factory.StartNew(() => WatchRepair(history, launched, effective), TaskCreationOptions.LongRunning);
         var activities = Task.WhenAll(fault.Activity ?? Task.CompletedTask, repair ?? Task.CompletedTask);
-        _ = outage.DamagesFiles ? ElectUntilAsync(start + outage.MaxSeconds) : null;
-        Observe(outage.MaxSeconds - (ProbeLedger.Now - start), () =>
-            ProbeLedger.Now > start + outage.MinSeconds && activities.IsCompleted && AreHealthy()
+        _ = outage.DamagesFiles ? ElectUntilAsync(effective + outage.MaxSeconds) : null;
+        Observe(effective + outage.MaxSeconds - ProbeLedger.Now, () =>
+            ProbeLedger.Now > effective + outage.MinSeconds && activities.IsCompleted && AreHealthy()
         );
         var end = ProbeLedger.Now;
         _results.AddRange([.. _probes.SelectMany(probe => probe.MeasurePauses(start, end)), (Metric.Observed, end - start)]);
@@ -56,18 +65,30 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         }
 
         _results.Add((Metric.Exits, _cluster.Exits));
-        if (repair is not null)
-        {
-            _results.AddRange((Metric.Unreadable, await repair), (Metric.DamagedReplicas, history!.CountDamagedReplicas()));
-        }
-
+        _results.AddRange(repair is null ? [] : await repair);
         if (fault.Activity is { IsFaulted: true })
         {
             await fault.Activity;
         }
 
+        var hasResumed = _probes.All(probe => probe.Ledger.HasServedSince(end - HealthySeconds));
         fault.End?.Invoke();
-        CountRecords(history);
+        if (!hasResumed && fault.End is not null)
+        {
+            var ended = ProbeLedger.Now;
+            hasResumed = Observe(PatienceSeconds, () => _probes.All(probe => probe.Ledger.HasServedSince(ended)));
+            _results.AddRange(new Period(ProbeLedger.Now - ended, !hasResumed).ToValues(Metric.Recovery));
+        }
+
+        CountRecords(history, hasResumed);
+    }
+
+    private void WaitForVictim(double end)
+    {
+        while (ProbeLedger.Now < end && !_cluster.Victim.Responds())
+        {
+            Thread.Sleep(250);
+        }
     }
 
     private async Task<StoredHistory?> PrepareAsync()
@@ -115,40 +136,50 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         }
     }
 
-    // Replays the history until it is repaired, and returns the seconds from the first incomplete replay until the end of the last one.
-    private double WatchRepair(StoredHistory history, double start)
+    // Replays the history and compares the replicas, until both are intact.
+    private List<(Metric, double)> WatchRepair(StoredHistory history, double launched, double effective)
     {
-        var (first, last, isRepaired) = ((double?)null, 0.0, false);
-        while (ProbeLedger.Now < start + (isRepaired ? outage.MinSeconds : outage.MaxSeconds))
+        var (firstGap, lastGap, isComplete, intactSince) = ((double?)null, 0.0, false, (double?)null);
+        while (ProbeLedger.Now < effective + (isComplete && intactSince is not null ? outage.MinSeconds : outage.MaxSeconds))
         {
             var began = ProbeLedger.Now;
-            var isComplete = history.CountMissing() == 0;
-            (first, last) = isComplete ? (first, last) : (first ?? began, ProbeLedger.Now);
-            isRepaired = isComplete && history.CountDamagedReplicas() == 0;
-            Thread.Sleep(500);
+            isComplete = history.CountMissing(patienceSeconds: 4) == 0;
+            (firstGap, lastGap) = isComplete ? (firstGap, lastGap) : (firstGap ?? began, ProbeLedger.Now);
+            intactSince = history.CountDamagedReplicas() == 0 && _cluster.IsFullyReplicated() ? intactSince ?? ProbeLedger.Now : null;
+            Thread.Sleep(1000);
         }
 
-        return last - first ?? 0;
+        List<(Metric, double)> results =
+        [
+            .. new Period(lastGap - firstGap ?? 0, !isComplete).ToValues(Metric.Unreadable),
+            .. new Period((intactSince ?? ProbeLedger.Now) - launched, intactSince is null).ToValues(Metric.Repair),
+            (Metric.DamagedReplicas, history.CountDamagedReplicas()),
+        ];
+        if (intactSince is not null)
+        {
+            results.Add((Metric.Rewritten, history.GetBytesWrittenSince(_cluster.DamagedAt) / (double)(1 << 20)));
+        }
+
+        return results;
     }
 
-    private void CountRecords(StoredHistory? history)
+    private void CountRecords(StoredHistory? history, bool hasResumed)
     {
         // Retries after the end of the fault can still store duplicates.
         Array.ForEach(_probes, probe => probe.StopSending());
-        Observe(60, () => _probes.All(probe => probe.Ledger.IsSettled));
-        var (lost, duplicates) = (history?.CountMissing() ?? 0, 0);
-        foreach (var probe in _probes)
-        {
-            var (acknowledged, stored) = (probe.Ledger.ListAcknowledged(), new List<string>());
-            Observe(45, () =>
-            {
-                stored = LibrdkafkaProbe.Replay(_cluster.Servers, probe.Topic, ProbeLedger.Partitions, TimeSpan.FromSeconds(5));
-                return !acknowledged.Except(stored).Any();
-            });
-            lost += acknowledged.Except(stored).Count();
-            duplicates += stored.Count - stored.Distinct().Count();
-        }
+        Observe(30, () => _probes.All(probe => probe.Ledger.IsSettled));
 
+        // A replay during an election can miss records, so only a repeated gap counts.
+        var (lost, duplicates) = (0, 0);
+        var attempts = 0;
+        Observe(PatienceSeconds, () =>
+        {
+            var audits = Array.ConvertAll(_probes, probe =>
+                probe.Ledger.Audit(LibrdkafkaProbe.Replay(_cluster.Servers, probe.Topic, ProbeLedger.Partitions, TimeSpan.FromSeconds(5)))
+            );
+            (lost, duplicates) = (audits.Sum(audit => audit.Lost) + (history?.CountMissing(5) ?? 0), audits.Sum(audit => audit.Duplicates));
+            return lost == 0 || (hasResumed && ++attempts == 3);
+        });
         _results.AddRange(
             (Metric.FailedSends, _probes.Sum(probe => probe.Ledger.Failures)),
             (Metric.Lost, lost),

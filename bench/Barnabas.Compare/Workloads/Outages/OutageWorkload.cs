@@ -10,7 +10,9 @@ namespace Barnabas.Compare.Workloads.Outages;
 /// <param name="Folder">The working directory.</param>
 /// <param name="Disks">The mounted disks of the nodes.</param>
 /// <param name="Java">The command of a JVM for the probe.</param>
-internal sealed record OutagePlan(string Outage, BrokerProgram Commands, string Settings, string Folder, LoopDisk[] Disks, string[] Java);
+/// <param name="ClassFolder">The folder with the compiled probe.</param>
+/// <param name="Barnabas">The executable whose doctor examines the cluster, or null for a cluster of Kafka.</param>
+internal sealed record OutagePlan(string Outage, BrokerProgram Commands, string Settings, string Folder, LoopDisk[] Disks, string[] Java, string ClassFolder, string? Barnabas);
 
 /// <summary>
 /// Runs an <see cref="OutageRound"/> in a process with a new network namespace. This process owns the disks, so that it can thaw them
@@ -28,6 +30,12 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
     public override int Rounds => 1;
 
     /// <inheritdoc/>
+    public override bool IsIsolated => true;
+
+    /// <inheritdoc/>
+    public override int MaxSeconds => outage.MaxSeconds;
+
+    /// <inheritdoc/>
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => LoopDisk.SizeBytes;
 
     /// <inheritdoc/>
@@ -40,16 +48,23 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
         {
             commands = commands with { Server = ["env", $"DOTNET_GCHeapHardLimit={192 << 20:X}", .. commands.Server] };
         }
+        else if (!outage.LimitsHeap && contender.IsPeer)
+        {
+            // The load is light, and the optimizing compiler would only slow Kafka's restarts and the concurrent outages.
+            commands = commands with { Server = [commands.Server[0], "-XX:TieredStopAtLevel=1", .. commands.Server[1..]] };
+        }
 
         try
         {
             Array.ForEach(disks, disk => disk.Create());
-            var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(folder));
+            var (classes, barnabas) = (contender.Broker.Folder, contender.IsPeer ? null : contender.Program);
+            var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(classes), classes, barnabas);
             string[] round = ["dotnet", typeof(OutageRound).Assembly.Location, OutageRound.Command, JsonSerializer.Serialize(plan)];
             var lines = new List<string[]>();
 
             ChildProcess.Run(["unshare", "--net", .. round], folder, onLine: line => lines.Add(line.Split(' ')));
-            return [.. lines.Select(words => (Metric.All.Single(each => each.Key == words[0]), double.Parse(words[1], provider: null)))];
+            Metric[] metrics = [.. Metric.All, .. Metric.All.Select(metric => metric.Unfinished)];
+            return [.. lines.Select(words => (metrics.Single(each => each.Key == words[0]), double.Parse(words[1], provider: null)))];
         }
         finally
         {

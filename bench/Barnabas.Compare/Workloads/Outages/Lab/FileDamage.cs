@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Numerics;
+
 namespace Barnabas.Compare.Workloads.Outages.Lab;
 
 /// <summary>Damages the files of a stopped node. Stateless.</summary>
@@ -19,12 +22,49 @@ internal static class FileDamage
         var (bytes, end) = (File.ReadAllBytes(segment), 0);
         while (end < bytes.Length / 2)
         {
-            end += 12 + System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(end + 8));
+            end += 12 + BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(end + 8));
         }
 
         bytes[end - 4] ^= 1;
         File.WriteAllBytes(segment, bytes);
         Linux.Evict(segment);
+    }
+
+    /// <summary>Returns whether all complete batches of a segment have valid checksums. A broker may be appending the last one.</summary>
+    public static bool HasValidChecksums(ReadOnlySpan<byte> segment)
+    {
+        const int LengthEnd = 12,
+            ChecksumEnd = 21;
+        while (segment.Length > ChecksumEnd && LengthEnd + BinaryPrimitives.ReadInt32BigEndian(segment[8..]) is > ChecksumEnd and var size && size <= segment.Length)
+        {
+            var checksum = uint.MaxValue;
+            foreach (var value in segment[ChecksumEnd..size])
+            {
+                checksum = BitOperations.Crc32C(checksum, value);
+            }
+
+            if (~checksum != BinaryPrimitives.ReadUInt32BigEndian(segment[(ChecksumEnd - sizeof(uint))..]))
+            {
+                return false;
+            }
+
+            segment = segment[size..];
+        }
+
+        return true;
+    }
+
+    /// <summary>Reads a file, and does not leave it in the page cache, which would change what the broker's own reads find there.</summary>
+    public static byte[] Peek(string segment)
+    {
+        var wasCached = Linux.GetCachedBytes(segment) > 0;
+        var bytes = File.ReadAllBytes(segment);
+        if (!wasCached)
+        {
+            Linux.Evict(segment);
+        }
+
+        return bytes;
     }
 
     /// <summary>Removes the second half of a segment.</summary>

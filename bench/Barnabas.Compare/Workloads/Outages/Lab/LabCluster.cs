@@ -1,5 +1,7 @@
+using System.Net.Sockets;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Messages;
 
 namespace Barnabas.Compare.Workloads.Outages.Lab;
 
@@ -45,6 +47,9 @@ internal sealed class LabCluster
     public LoopDisk Disk => Disks[Victim.Id - 1];
 
     public LoopDisk[] Disks => _plan.Disks;
+
+    /// <summary>The time at which the victim started with damaged files.</summary>
+    public DateTime DamagedAt { get; private set; }
 
     /// <summary>How often a node has exited without being stopped.</summary>
     public int Exits { get; private set; }
@@ -97,7 +102,23 @@ internal sealed class LabCluster
 
         changeData(Victim.Data);
         Victim.Format();
+        DamagedAt = DateTime.UtcNow;
         Victim.Launch();
+    }
+
+    /// <summary>Returns whether the victim responds, and another node reports that all ISRs are full.</summary>
+    public bool IsFullyReplicated()
+    {
+        try
+        {
+            using var client = new LoadClient(Others[0].Port, Others[0].Host);
+            var topics = client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics;
+            return topics.SelectMany(topic => topic.Partitions).All(each => each.IsrNodes.Count == Nodes.Length) && Victim.Responds();
+        }
+        catch (Exception error) when (error is SocketException or EndOfStreamException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Cuts the power of all nodes, and starts them again.</summary>

@@ -15,7 +15,7 @@ internal abstract class Probe(string topic, Metric writes, Metric reads)
 
     public string Topic => topic;
 
-    public ProbeLedger Ledger { get; } = new();
+    public ProbeLedger Ledger { get; } = new(() => ProbeLedger.Now);
 
     /// <summary>Starts to consume, and to send ten records a second to each partition.</summary>
     public void Start(string servers, string group)
@@ -36,7 +36,7 @@ internal abstract class Probe(string topic, Metric writes, Metric reads)
     public (Metric, double)[] MeasurePauses(double start, double end)
     {
         var pauses = Ledger.GetPauses(start, end);
-        return [(writes, pauses.Writes), (reads, pauses.Reads)];
+        return [.. pauses.Writes.ToValues(writes), .. pauses.Reads.ToValues(reads)];
     }
 
     protected static void RunInBackground(Action action) => new Thread(() => action()) { IsBackground = true }.Start();

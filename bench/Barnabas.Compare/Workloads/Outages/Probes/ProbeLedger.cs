@@ -1,12 +1,16 @@
 namespace Barnabas.Compare.Workloads.Outages.Probes;
 
 /// <summary>The times at which the records of one topic were sent, acknowledged and read. Thread-safe.</summary>
-internal sealed class ProbeLedger
+/// <param name="clock">Returns the time in seconds.</param>
+internal sealed class ProbeLedger(Func<double> clock)
 {
     public const int Partitions = 3;
 
     private const int ValueBytes = 211,
         Digits = 10;
+
+    /// <summary>A shorter silence at the end of an observation can be the normal interval between two records on a busy machine.</summary>
+    private const double SilenceSeconds = 5;
 
     private readonly List<Entry> _entries = [];
 
@@ -27,32 +31,42 @@ internal sealed class ProbeLedger
     {
         lock (_entries)
         {
-            _entries.Add(new Entry(_entries.Count, Now));
+            _entries.Add(new Entry(_entries.Count, clock()));
             return (_entries[^1].Number % Partitions, CreateValue(_entries[^1].Number));
         }
     }
 
     public void OnSent(string value, bool isAcknowledged) =>
-        Update(value, entry => isAcknowledged ? entry with { Acknowledged = Now } : entry with { HasFailed = true });
+        Update(value, entry => isAcknowledged ? entry with { Acknowledged = clock() } : entry with { HasFailed = true });
 
-    public void OnRead(string value) => Update(value, entry => entry with { Read = entry.Read ?? Now });
+    public void OnRead(string value) => Update(value, entry => entry with { Read = entry.Read ?? clock() });
 
     /// <summary>Whether records were sent since a time, and all but the latest were acknowledged and read within two seconds.</summary>
     public bool IsHealthySince(double start)
     {
-        var end = Now - 2;
+        var end = clock() - 2;
         return Copy().Where(entry => entry.Sent >= start && entry.Sent < end).ToList() is { Count: > 0 } due
             && due.TrueForAll(entry => entry.Acknowledged < entry.Sent + 2 && entry.Read < entry.Sent + 2);
     }
 
+    /// <summary>Whether each partition has a record that was sent since a time, acknowledged and read.</summary>
+    public bool HasServedSince(double start) =>
+        Copy().Where(entry => entry is { Acknowledged: not null, Read: not null } && entry.Sent >= start).DistinctBy(entry => entry.Number % Partitions).Count() == Partitions;
+
     /// <summary>Returns the longest times within a period in which a partition had no acknowledgement, and no new record.</summary>
-    public (double Writes, double Reads) GetPauses(double start, double end)
+    public (Period Writes, Period Reads) GetPauses(double start, double end)
     {
-        double GetLongest(Func<Entry, double?> getTime) =>
-            Copy()
+        Period GetLongest(Func<Entry, double?> getTime)
+        {
+            var partitions = Copy()
                 .GroupBy(entry => entry.Number % Partitions, getTime)
-                .Select(times => times.OfType<double>().Where(time => time > start && time < end).Append(start).Append(end).Order())
-                .Max(times => times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max());
+                .Select(times => times.OfType<double>().Where(time => time > start && time < end).Append(start).Append(end).Order().ToList())
+                .ToList();
+            return new(
+                partitions.Max(times => times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max()),
+                IsUnfinished: partitions.Exists(times => end - times[^2] > SilenceSeconds)
+            );
+        }
 
         return (GetLongest(entry => entry.Acknowledged), GetLongest(entry => entry.Read));
     }
@@ -65,9 +79,12 @@ internal sealed class ProbeLedger
         return latencies[latencies.Count * 9 / 10];
     }
 
-    /// <summary>Returns the values that the brokers have acknowledged.</summary>
-    public string[] ListAcknowledged() =>
-        [.. Copy().Where(entry => entry.Acknowledged is not null).Select(entry => CreateValue(entry.Number))];
+    /// <summary>Compares the values of a replay with the acknowledged ones. A record whose send has failed may be stored or not.</summary>
+    public (int Lost, int Duplicates) Audit(IReadOnlyCollection<string> stored) =>
+        (
+            Copy().Where(entry => entry.Acknowledged is not null).Select(entry => CreateValue(entry.Number)).Except(stored).Count(),
+            stored.Count - stored.Distinct().Count()
+        );
 
     private Entry[] Copy()
     {

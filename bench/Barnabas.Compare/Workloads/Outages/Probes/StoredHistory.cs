@@ -28,26 +28,29 @@ internal sealed class StoredHistory(LabCluster cluster)
     }
 
     /// <summary>Returns the number of records that a new consumer does not receive intact.</summary>
-    public int CountMissing() => _values.Except(LibrdkafkaProbe.Replay(cluster.Servers, Topic, 1, TimeSpan.FromSeconds(3))).Count();
+    public int CountMissing(double patienceSeconds) => _values.Except(LibrdkafkaProbe.Replay(cluster.Servers, Topic, 1, TimeSpan.FromSeconds(patienceSeconds))).Count();
 
-    /// <summary>Returns the number of replicas whose segments differ from those before the fault.</summary>
-    public int CountDamagedReplicas() => cluster.Nodes.Count(node => !ReadLog(node).SequenceEqual(_log));
+    /// <summary>Returns the number of replicas whose segments differ from those before the fault, or whose internal logs are corrupt.</summary>
+    public int CountDamagedReplicas() => cluster.Nodes.Count(node => !IsIntact(node));
 
-    private static byte[] ReadLog(BenchBroker node)
+    /// <summary>Returns the size of the victim's segments that were written after a time.</summary>
+    public long GetBytesWrittenSince(DateTime time) =>
+        FileDamage.ListSegments(cluster.Victim.Data, Folder).Where(path => File.GetLastWriteTimeUtc(path) > time).Sum(path => new FileInfo(path).Length);
+
+    private static byte[] ReadLog(BenchBroker node) => [.. FileDamage.ListSegments(node.Data, Folder).SelectMany(FileDamage.Peek)];
+
+    private bool IsIntact(BenchBroker node)
     {
         try
         {
-            // A read through the page cache would change what the broker's own reads find there.
-            var segments = FileDamage.ListSegments(node.Data, Folder);
-            var wasCached = Array.ConvertAll(segments, segment => Linux.GetCachedBytes(segment) > 0);
-            byte[] log = [.. segments.SelectMany(File.ReadAllBytes)];
-            Array.ForEach([.. segments.Where((_, index) => !wasCached[index])], Linux.Evict);
-            return log;
+            // The pattern omits folders that a broker has set aside under a longer name.
+            var internalLogs = FileDamage.ListSegments(node.Data, "__*-?").Concat(FileDamage.ListSegments(node.Data, "__*-??"));
+            return ReadLog(node).AsSpan().SequenceEqual(_log) && internalLogs.All(path => FileDamage.HasValidChecksums(FileDamage.Peek(path)));
         }
         catch (IOException)
         {
             // The broker is replacing the files.
-            return [];
+            return false;
         }
     }
 }
