@@ -94,7 +94,12 @@ internal sealed class Comparison(Options options, int lane = 0) : IDisposable
         }
     }
 
-    private void RunLane(ConcurrentQueue<Workload> waiting, ConcurrentQueue<string> failed, Stopwatch watch, Action<Workload, WorkloadResult> save)
+    private void RunLane(
+        ConcurrentQueue<Workload> waiting,
+        ConcurrentQueue<string> failed,
+        Stopwatch watch,
+        Action<Workload, WorkloadResult> save
+    )
     {
         Directory.CreateDirectory(_folder);
         while (!Wait.IsInterrupted && waiting.TryDequeue(out var workload))

@@ -116,7 +116,9 @@ internal sealed class Options
 
         if ((options.Parallelism > 1 || !options.UsesBarnabas) && options.Workloads.FirstOrDefault(each => !each.IsIsolated) is { } shared)
         {
-            throw new UsageException($"--parallel and --only-kafka apply only to outages, but {shared.Name} is selected. Pass --only outages.");
+            throw new UsageException(
+                $"--parallel and --only-kafka apply only to outages, but {shared.Name} is selected. Pass --only outages."
+            );
         }
 
         foreach (var workload in options.Publishes && options.From is null ? options.Workloads : [])
@@ -136,7 +138,7 @@ internal sealed class Options
     private RunConditions GetConditions(Workload workload) =>
         new(Scale, Rounds ?? workload.Rounds, Seconds, GetHeapMiB(workload.Setup), Settings)
         {
-            HasPeer = UsesKafka,
+            HasPeer = UsesKafka || workload.IsIsolated,
             HasWarmUp = WarmUpSeconds > 0,
             IsNative = Program is null || BarnabasBuild.IsNativeExecutable(Program),
         };

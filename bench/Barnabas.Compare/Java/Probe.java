@@ -17,7 +17,10 @@ public final class Probe {
     private Probe() {}
 
     public static void main(String[] arguments) throws Exception {
-        Map<String, Object> common = Map.of("bootstrap.servers", arguments[0]);
+        Map<String, Object> common = new HashMap<>(Map.of("bootstrap.servers", arguments[0]));
+        if (!arguments[3].isEmpty()) {
+            common.putAll(Map.of("security.protocol", "SSL", "ssl.truststore.type", "PEM", "ssl.truststore.location", arguments[3]));
+        }
         String topic = arguments[1];
         var settings = new HashMap<>(common);
         settings.put("group.id", arguments[2]);

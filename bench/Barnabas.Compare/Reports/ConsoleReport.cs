@@ -12,7 +12,11 @@ internal static class ConsoleReport
     {
         foreach (var metric in Metric.All)
         {
-            if (result.Find(Contender.Barnabas, metric) is { } ours)
+            if (result.HasOnlyPeer && result.Find(Contender.Kafka, metric) is { } theirs)
+            {
+                Console.WriteLine($"{workload.Name, -22} {metric.Title, -41}kafka {metric.FormatWithRange(theirs)}");
+            }
+            else if (result.Find(Contender.Barnabas, metric) is { } ours)
             {
                 var others =
                     from name in Others

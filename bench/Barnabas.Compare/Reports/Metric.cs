@@ -1,3 +1,5 @@
+using Barnabas.Compare.Workloads.Outages.Calculations;
+
 namespace Barnabas.Compare.Reports;
 
 /// <summary>A quantity that workloads measure. Immutable.</summary>
@@ -87,16 +89,17 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric Unreadable = new("unreadable_s", "No complete replay", " s");
     public static readonly Metric NewClients = new("new_client_s", "No service for new clients", " s");
     public static readonly Metric Repair = new("repair_s", "Time until the replica is intact", " s");
-    public static readonly Metric Rewritten = new("rewritten_mib", "Segments rewritten for that", " MiB");
+    public static readonly Metric Rewritten = new("rewritten_mib", "Segments rewritten by the repair", " MiB", IsHigherBetter: null);
     public static readonly Metric Recovery = new("recovery_s", "No service after the fault's end", " s");
     public static readonly Metric Attempts = new("attempts", "Attempts of the flood", "", IsHigherBetter: null);
+    public static readonly Metric Accepted = new("accepted", "Accepted attempts", "", IsHigherBetter: null);
     public static readonly Metric Observed = new("observed_s", "Observed for", " s", IsHigherBetter: null);
     public static readonly Metric FailedSends = new("failed_sends", "Failed sends", "");
     public static readonly Metric Lost = new("lost_records", "Lost, unreadable or altered records", "");
     public static readonly Metric Duplicates = new("duplicates", "Records stored twice", "");
     public static readonly Metric DamagedReplicas = new("damaged_replicas", "Replicas that stay damaged", "");
     public static readonly Metric Exits = new("exits", "Exits of nodes", "");
-    public static readonly Metric Diagnosed = new("diagnosed", "Named by doctor", "", IsHigherBetter: true);
+    public static readonly Metric Diagnosed = new("diagnosed", "Doctor names the node", "", IsHigherBetter: true);
 
     /// <summary>All metrics, in the order of their declarations, in which tables list them.</summary>
     public static Metric[] All { get; } =
@@ -115,8 +118,12 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
         return (Math.Round(value / step) * step).ToString("#,0.##", provider: null);
     }
 
+    /// <summary>Returns the values that a results file stores for a period.</summary>
+    public (Metric, double)[] ToValues(Period period) =>
+        period.IsUnfinished ? [(this, period.Seconds), (Unfinished, 1)] : [(this, period.Seconds)];
+
     /// <summary>Formats the median with the unit.</summary>
-    public string Format(Samples samples) => FormatNumber(samples.Median) + Unit;
+    public string Format(Samples samples) => $"{(samples.IsLowerBound ? "over " : "")}{FormatNumber(samples.Median)}{Unit}";
 
     /// <summary>Formats the median, followed by the range if the samples differ.</summary>
     public string FormatWithRange(Samples samples) =>
@@ -125,17 +132,16 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
             : Format(samples);
 
     /// <summary>Formats how many times better the first median is than the second.</summary>
-    public string FormatRatio(Samples ours, Samples other) =>
-        GetRatio(ours, other) is { } ratio && double.IsFinite(ratio) ? FormatNumber(ratio) : "";
+    public string FormatRatio(Samples ours, Samples other) => GetRatio(ours, other) is { } ratio ? FormatNumber(ratio) : "";
 
-    /// <summary>Returns how many times better the first median is than the second, or null if neither direction is better.</summary>
+    /// <summary>
+    /// Returns how many times better the first median is than the second. It is null if neither direction is better, if a median is 0, or
+    /// if one is only a lower bound.
+    /// </summary>
     public double? GetRatio(Samples ours, Samples other) =>
-        IsHigherBetter switch
-        {
-            true => ours.Median / other.Median,
-            false => other.Median / ours.Median,
-            null => null,
-        };
+        IsHigherBetter is null || ours.Median == 0 || other.Median == 0 || ours.IsLowerBound || other.IsLowerBound ? null
+        : IsHigherBetter.Value ? ours.Median / other.Median
+        : other.Median / ours.Median;
 }
 
 /// <summary>The values of one metric from all rounds. There is at least one. Immutable.</summary>

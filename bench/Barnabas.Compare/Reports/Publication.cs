@@ -13,6 +13,9 @@ internal sealed partial class Publication(string root)
     private const string ChartFolder = "bench/charts";
     private static readonly string[] Pages = ["README.md", "docs/reference/benchmarks.md", "bench/RESULTS.md"];
 
+    // These pages need no block, so a checkout may lack them.
+    private static readonly string[] OptionalPages = ["docs/operate/healing.md"];
+
     private string ResultsPath => Path.Combine(root, ResultsFile);
 
     /// <summary>Merges results into the stored ones, without any baseline, and rewrites the tables and charts.</summary>
@@ -24,6 +27,10 @@ internal sealed partial class Publication(string root)
         {
             var result = results.Workloads[workload.Name];
             result.Rounds.Remove(Contender.Baseline);
+            if (workload.IsIsolated && stored.Workloads.TryGetValue(workload.Name, out var earlier))
+            {
+                result.Complete(earlier);
+            }
 
             // A published result is exempt, so that the pages can always be regenerated from the stored file.
             if (!stored.Contains(workload.Name, result) && result.GetConditions().FindObstacle(workload) is { } obstacle)
@@ -52,7 +59,9 @@ internal sealed partial class Publication(string root)
 
     private List<(string Path, string Text)> Render(Results results) =>
         [
-            .. Pages.Select(page => (page, Block().Replace(Read(page), block => RenderBlock(block, results)))),
+            .. Pages
+                .Concat(OptionalPages.Where(page => File.Exists(Path.Combine(root, page))))
+                .Select(page => (page, Block().Replace(Read(page), block => RenderBlock(block, results)))),
             (
                 $"{ChartFolder}/cpu.svg",
                 Charts.DrawBars(

@@ -11,13 +11,13 @@ internal sealed class WorkloadResult
     public required string Machine { get; init; }
 
     /// <summary>The measured build, or null if it was not recorded.</summary>
-    public BarnabasBuild? Barnabas { get; init; }
+    public BarnabasBuild? Barnabas { get; set; }
 
     /// <summary>Kafka's version, or null if Kafka did not run.</summary>
-    public string? Kafka { get; init; }
+    public string? Kafka { get; set; }
 
     /// <summary>The value of --parallel, or null if it does not apply.</summary>
-    public int? Parallelism { get; init; }
+    public int? Parallelism { get; set; }
 
     public required double Scale { get; init; }
 
@@ -25,7 +25,7 @@ internal sealed class WorkloadResult
     public double? Seconds { get; init; }
 
     /// <summary>The heap of each of the peer's JVMs.</summary>
-    public int? HeapMiB { get; init; }
+    public int? HeapMiB { get; set; }
 
     /// <summary>The value of --warm-up, or null if it was not recorded.</summary>
     public double? WarmUpLimitSeconds { get; init; }
@@ -42,17 +42,41 @@ internal sealed class WorkloadResult
     /// <summary>The value of each round, by contender and metric.</summary>
     public OrderedDictionary<string, OrderedDictionary<string, List<double>>> Rounds { get; init; } = [];
 
-    public int CountRounds() => Rounds.GetValueOrDefault(Contender.Barnabas)?.Values.FirstOrDefault()?.Count ?? 0;
+    /// <summary>Whether the result comes from --only-kafka.</summary>
+    [JsonIgnore]
+    public bool HasOnlyPeer => Rounds.ContainsKey(Contender.Kafka) && !Rounds.ContainsKey(Contender.Barnabas);
+
+    public int CountRounds() =>
+        Rounds.GetValueOrDefault(HasOnlyPeer ? Contender.Kafka : Contender.Barnabas)?.Values.FirstOrDefault()?.Count ?? 0;
 
     public RunConditions GetConditions() =>
         new(Scale, CountRounds(), Seconds, HeapMiB, Settings)
         {
             HasPeer = Rounds.ContainsKey(Contender.Kafka),
             HasWarmUp = WarmUpLimitSeconds > 0,
-            IsNative = Barnabas is { IsNative: true },
+            IsNative = HasOnlyPeer || Barnabas is { IsNative: true },
         };
 
-    /// <summary>Adds one round, with four significant digits.</summary>
+    /// <summary>Takes the figures of a program that this run has omitted from an earlier result, unless that is from another machine.</summary>
+    public void Complete(WorkloadResult earlier)
+    {
+        if (earlier.Machine != Machine)
+        {
+            return;
+        }
+
+        if (HasOnlyPeer && earlier.Rounds.TryGetValue(Contender.Barnabas, out var ours))
+        {
+            Rounds.Insert(0, Contender.Barnabas, ours);
+            (Barnabas, Parallelism) = (earlier.Barnabas, Math.Max(Parallelism ?? 1, earlier.Parallelism ?? 1));
+        }
+        else if (earlier.Rounds.TryGetValue(Contender.Kafka, out var theirs) && Rounds.TryAdd(Contender.Kafka, theirs))
+        {
+            (Kafka, HeapMiB, Parallelism) = (earlier.Kafka, earlier.HeapMiB, Math.Max(Parallelism ?? 1, earlier.Parallelism ?? 1));
+        }
+    }
+
+    /// <summary>Adds one round, with four significant digits. A count stays exact.</summary>
     public void Add(string contender, (Metric Metric, double Value)[] values)
     {
         Rounds.TryAdd(contender, []);
@@ -64,13 +88,15 @@ internal sealed class WorkloadResult
             }
 
             Rounds[contender].TryAdd(metric.Key, []);
-            Rounds[contender][metric.Key].Add(double.Parse($"{value:G4}", provider: null));
+            Rounds[contender]
+                [metric.Key]
+                .Add(double.IsInteger(value) && metric.Unit == "" ? value : double.Parse($"{value:G4}", provider: null));
         }
     }
 
     /// <summary>Returns the values of a metric, or null if it was not measured.</summary>
     public Samples? Find(string contender, Metric metric) =>
-        Rounds.GetValueOrDefault(contender)?.GetValueOrDefault(metric.Key) is { Count: > 0 } values 
+        Rounds.GetValueOrDefault(contender)?.GetValueOrDefault(metric.Key) is { Count: > 0 } values
             ? new Samples(values) { IsLowerBound = Rounds[contender].GetValueOrDefault(metric.Unfinished.Key)?.Contains(1) == true }
             : null;
 }
@@ -116,8 +142,9 @@ internal sealed partial class Results
     public bool Contains(string workload, WorkloadResult result) =>
         JsonSerializer.Serialize(Workloads.GetValueOrDefault(workload), Json) == JsonSerializer.Serialize(result, Json);
 
-    /// <summary>Returns the names of the workloads that have no result.</summary>
-    public string[] FindMissing(Workload[] workloads) => [.. workloads.Select(workload => workload.Name).Except(Workloads.Keys)];
+    /// <summary>Returns the names of the workloads that have no result of Barnabas.</summary>
+    public string[] FindMissing(Workload[] workloads) =>
+        [.. workloads.Select(workload => workload.Name).Where(name => Workloads.GetValueOrDefault(name) is null or { HasOnlyPeer: true })];
 
     /// <summary>Replaces the file atomically. It lists the workloads in the catalog's order, with each metric on one line.</summary>
     public void Save(string path)

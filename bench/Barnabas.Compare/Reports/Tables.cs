@@ -28,6 +28,7 @@ internal static class Tables
             ["conditions"] => RenderConditions(results),
             ["losses"] => RenderLosses(results),
             ["unmeasured"] => RenderUnmeasured(results),
+            [Section.Outages] => OutageTables.RenderOverview(results, Catalog.Select(Section.Outages)) ?? "No result is published.",
             ["summary", .. var selectors] => RenderSummary(results, selectors),
             _ => RenderSection(results, SelectWorkloads(block)),
         };
@@ -43,7 +44,7 @@ internal static class Tables
 
     private static string RenderSection(Results results, Workload[] workloads) =>
         JoinParagraphs(
-            RenderFigures(Figure.Select(results, workloads)),
+            workloads[0].IsIsolated ? OutageTables.RenderDetails(results, workloads) : RenderFigures(Figure.Select(results, workloads)),
             results.FindMissing(workloads) is { Length: > 0 } missing ? $"No result is published for {ListNames(missing)}." : null
         );
 
@@ -81,11 +82,32 @@ internal static class Tables
                 ? null
                 : string.Join('\n', ["| Median (range) | Barnabas | Kafka |", "|---|--:|--:|", .. rows.Select(row => row.Text)]),
             rows.Count == 0 ? null : DescribePrograms(rows.ConvertAll(row => row.Run)),
-            FindLosses(results) is [var worst, ..]
-                ? $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss is in the workload\n"
-                    + $"\"{worst.Workload.Label}\", where \"{worst.Metric.Title}\" is {1 / worst.Ratio:0.0} times worse."
-                : null
+            DescribeLosses(results)
         );
+    }
+
+    private static string? DescribeLosses(Results results)
+    {
+        var sentences = new List<string>();
+        if (FindLosses(results, areOutages: false) is [var worst, ..])
+        {
+            var extent = worst.Ratio is { } ratio
+                ? $"{1 / ratio:0.0} times worse"
+                : $"{worst.Metric.Format(worst.Barnabas)} instead of {worst.Metric.Format(worst.Kafka!)}";
+            sentences.Add($"The largest loss is in the workload\n\"{worst.Workload.Label}\", where \"{worst.Metric.Title}\" is {extent}.");
+        }
+
+        if (FindLostOutages(results) is { Length: > 0 } outages)
+        {
+            var compared = Figure.Select(results, Catalog.Select(Section.Outages)).Where(figure => figure.Kafka is not null);
+            sentences.Add(
+                $"In {outages.Length} of {compared.DistinctBy(figure => figure.Workload).Count()} outages, some figure is worse than Kafka's."
+            );
+        }
+
+        return sentences.Count == 0
+            ? null
+            : $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). {string.Join(' ', sentences)}";
     }
 
     private static string DescribePrograms(List<WorkloadResult> runs)
@@ -116,7 +138,8 @@ internal static class Tables
     }
 
     private static string DescribeRounds(Workload workload, WorkloadResult run) =>
-        $"{run.CountRounds()} of {(run.Seconds is { } seconds ? workload.DescribeRound(seconds) : "one pass")}";
+        $"{run.CountRounds()} of {(run.Seconds is { } seconds ? workload.DescribeRound(seconds) : "one pass")}"
+        + (run.Parallelism > 1 ? $", up to {run.Parallelism} concurrently" : "");
 
     private static string ListAlternatives(IEnumerable<string?> values) => string.Join(" or ", values.OfType<string>().Distinct());
 
@@ -124,22 +147,42 @@ internal static class Tables
 
     private static string JoinParagraphs(params string?[] paragraphs) => string.Join("\n\n", paragraphs.OfType<string>());
 
-    private static Figure[] FindLosses(Results results) =>
-        [.. Figure.Select(results, Catalog.All).Where(figure => figure.Ratio < 1).OrderBy(figure => figure.Ratio)];
+    // A loss without a ratio has no limit, so it comes first.
+    private static Figure[] FindLosses(Results results, bool areOutages) =>
+        [
+            .. Figure
+                .Select(results, Catalog.All.Where(each => each.IsIsolated == areOutages))
+                .Where(figure => figure.IsLoss)
+                .OrderBy(figure => figure.Ratio ?? 0),
+        ];
 
-    private static string RenderLosses(Results results) =>
-        FindLosses(results) is { Length: > 0 } losses
-            ? JoinParagraphs([
-                .. losses.GroupBy(figure => figure.Workload.Setup.Peer).Select(same => RenderWithConditions(results, [.. same])),
-            ])
-            : "No median in the stored results is worse than that of the other program.";
+    // Returns the largest loss of each outage, or the loss of records, which no pause outweighs.
+    private static Figure[] FindLostOutages(Results results) =>
+        [.. FindLosses(results, areOutages: true).OrderBy(figure => figure.Metric != Metric.Lost).DistinctBy(figure => figure.Workload)];
+
+    private static string RenderLosses(Results results)
+    {
+        var tables = FindLosses(results, areOutages: false)
+            .GroupBy(figure => figure.Workload.Setup.Peer)
+            .Select(same => RenderWithConditions(results, [.. same]))
+            .ToList();
+        if (FindLostOutages(results) is { Length: > 0 } outages)
+        {
+            tables.AddRange(
+                "Each of these outages has one round. Only its largest loss is listed, and small differences are ignored.",
+                RenderFigures(outages)!
+            );
+        }
+
+        return tables.Count > 0 ? JoinParagraphs([.. tables]) : "No median in the stored results is worse than that of the other program.";
+    }
 
     private static string RenderConditions(Results results)
     {
         static string GetCells(Workload workload, WorkloadResult run)
         {
             var rounds = DescribeRounds(workload, run);
-            return $"{run.Machine} | {run.Barnabas?.ToString() ?? "Not recorded"} | {rounds} | {run.Scale} | {run.Kafka} | "
+            return $"{run.Machine} | {run.Barnabas?.ToString() ?? (run.HasOnlyPeer ? "Not measured" : "Not recorded")} | {rounds} | {run.Scale} | {run.Kafka} | "
                 + $"{run.HeapMiB:N0} | {workload.DescribeWarmUp(run)} | {run.GcPausePercent}";
         }
 

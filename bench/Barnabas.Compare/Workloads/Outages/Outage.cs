@@ -42,6 +42,12 @@ internal sealed record Outage(string Name, string Title, Func<LabCluster, Active
     /// <summary>Whether Barnabas has the heap that it gets in a container of 256 MiB.</summary>
     public bool LimitsHeap { get; init; }
 
+    /// <summary>Whether all nodes have the fault, so that the doctor may name any of them.</summary>
+    public bool AffectsAll { get; init; }
+
+    /// <summary>Whether new clients connect repeatedly, because the fault may spare the established connections.</summary>
+    public bool TriesNewClients { get; init; }
+
     /// <summary>The observation lasts at least this long, even if the clients are healthy.</summary>
     public int MinSeconds { get; init; } = 20;
 
@@ -52,4 +58,8 @@ internal sealed record Outage(string Name, string Title, Func<LabCluster, Active
 /// <summary>A fault that has begun. Immutable.</summary>
 /// <param name="End">Ends the fault, after the observation. It is null for a fault that no operator needs to end.</param>
 /// <param name="Activity">The observation continues at least until this task ends.</param>
-internal sealed record ActiveFault(Action? End = null, Task? Activity = null);
+internal sealed record ActiveFault(Action? End = null, Task? Activity = null)
+{
+    /// <summary>Returns what the fault itself has counted so far.</summary>
+    public Func<(Metric, double)[]> Measure { get; init; } = () => [];
+}

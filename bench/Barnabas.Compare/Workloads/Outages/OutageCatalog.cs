@@ -21,9 +21,9 @@ internal static class OutageCatalog
         new("full-reserve", "One disk has 8 MiB left", cluster => Cause(() => cluster.Disk.Fill(8 << 20), cluster.Disk.FreeSpace)),
         new("full-leader", "One disk is full: leader", Fill),
         new("full-controller", "One disk is full: active controller", Fill) { Role = VictimRole.Controller },
-        new("full-all", "All disks are full", FillAll) { MaxSeconds = 30 },
-        new("blackout", "All nodes lose power", cluster => Cause(cluster.CutPower)),
-        WithFsync(new("blackout-fsync", "All nodes lose power, with fsync", cluster => Cause(cluster.CutPower))),
+        new("full-all", "All disks are full", FillAll) { MaxSeconds = 30, AffectsAll = true },
+        new("blackout", "All nodes lose power", cluster => Cause(cluster.CutPower)) { AffectsAll = true },
+        WithFsync(new("blackout-fsync", "All nodes lose power, with fsync", cluster => Cause(cluster.CutPower)) { AffectsAll = true }),
     ];
 
     private static readonly Outage[] Links =
@@ -65,10 +65,21 @@ internal static class OutageCatalog
 
     private static readonly Outage[] Clients =
     [
-        new("descriptors", "Exhausted file descriptors", cluster => OpenConnections(cluster, 1500, maxDescriptors: 1024)),
-        new("idle-connections", "12,000 connections", cluster => OpenConnections(cluster, 12_000)),
-        Flood("producer-flood", "1.4 million producer IDs, with 256 MiB", cluster => Floods.CreateProducersAsync(cluster, 1_400_000)),
-        Flood("group-flood", "490,000 groups, with 256 MiB", cluster => Floods.CreateGroupsAsync(cluster, 490_000)),
+        new("descriptors", "Exhausted file descriptors", cluster => OpenConnections(cluster, 1500, maxDescriptors: 1024))
+        {
+            TriesNewClients = true,
+        },
+        new("idle-connections", "12,000 connections", cluster => OpenConnections(cluster, 12_000)) { TriesNewClients = true },
+        Flood("producer-flood", "1.4 million producer IDs, with 256 MiB", cluster => Floods.CreateProducers(cluster, 1_400_000)),
+        Flood("group-flood", "490,000 groups, with 256 MiB", cluster => Floods.CreateGroups(cluster, 490_000)),
+        WithTls(
+            new("expired-certificate", "Expired certificates", _ => new())
+            {
+                AffectsAll = true,
+                TriesNewClients = true,
+                MinSeconds = 40,
+            }
+        ),
     ];
 
     public static Section[] Sections { get; } =
@@ -148,11 +159,24 @@ internal static class OutageCatalog
     private static Outage DamageHistory(string name, string title, Action<string[]> damage) =>
         Damage(name, title, data => damage(FileDamage.ListSegments(data, StoredHistory.Folder)));
 
-    private static Outage Flood(string name, string title, Func<LabCluster, Task> run)
+    private static Outage Flood(string name, string title, Func<LabCluster, ActiveFault> begin)
     {
-        var outage = new Outage(name, title, cluster => new(Activity: run(cluster))) { LimitsHeap = true, MaxSeconds = 300 };
-        return outage with { Setup = outage.Setup with { HeapMiB = 256 } };
+        var outage = new Outage(name, title, begin)
+        {
+            LimitsHeap = true,
+            AffectsAll = true,
+            TriesNewClients = true,
+            MaxSeconds = 300,
+        };
+
+        // By default, Kafka's cleaner would take half of this heap.
+        return outage with
+        {
+            Setup = outage.Setup with { HeapMiB = 256, KafkaSettings = $"log.cleaner.dedupe.buffer.size={16 << 20}" },
+        };
     }
+
+    private static Outage WithTls(Outage outage) => outage with { Setup = outage.Setup with { UsesTls = true } };
 
     private static Outage WithFsync(Outage outage) =>
         outage with

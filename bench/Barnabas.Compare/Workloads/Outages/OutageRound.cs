@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Barnabas.Compare.Workloads.Outages.Calculations;
 using Barnabas.Compare.Workloads.Outages.Lab;
 using Barnabas.Compare.Workloads.Outages.Probes;
 
@@ -9,6 +10,9 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
 {
     /// <summary>The argument that runs this program as a round. The plan follows.</summary>
     public const string Command = "outage-round";
+
+    /// <summary>Starts a line of the output that is for the user, rather than a metric.</summary>
+    public const string NotePrefix = "# ";
 
     /// <summary>How long the clients must be healthy, before the fault and to end its observation early.</summary>
     private const int HealthySeconds = 12;
@@ -40,47 +44,95 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         }
     }
 
+    private static Task<T> RunOnThread<T>(Func<T> action) => Task.Factory.StartNew(action, TaskCreationOptions.LongRunning);
+
     private async Task MeasureAsync()
     {
         var history = await PrepareAsync();
+        var doctor = plan.Barnabas is null
+            ? null
+            : new DoctorProbe(plan.Barnabas, _cluster, outage.AffectsAll ? _cluster.Nodes : [_cluster.Victim]);
+        AwaitExpiry();
+
         var start = ProbeLedger.Now;
         var fault = outage.Begin(_cluster);
-
-        // A JVM starts slowly, and damaged files have no effect before that. Each program is observed equally long after its start.
-        var launched = ProbeLedger.Now;
-        var responding = history is null ? Task.CompletedTask : Task.Run(() => WaitForVictim(launched + PatienceSeconds));
-        Observe(PatienceSeconds, () => responding.IsCompleted || _cluster.Exits > 0);
-        var effective = history is null ? start : ProbeLedger.Now;
-        var repair = history is null ? null : Task.Factory.StartNew(() => WatchRepair(history, launched, effective), TaskCreationOptions.LongRunning);
-        var activities = Task.WhenAll(fault.Activity ?? Task.CompletedTask, repair ?? Task.CompletedTask);
-        _ = outage.DamagesFiles ? ElectUntilAsync(effective + outage.MaxSeconds) : null;
-        Observe(effective + outage.MaxSeconds - ProbeLedger.Now, () =>
-            ProbeLedger.Now > effective + outage.MinSeconds && activities.IsCompleted && AreHealthy()
-        );
+        using var observation = new CancellationTokenSource();
+        var diagnosis = Task.Factory.StartNew(() => doctor?.Watch(observation.Token), TaskCreationOptions.LongRunning);
+        var newClients = outage.TriesNewClients ? RunOnThread(() => WatchNewClients(observation.Token)) : null;
+        var repair = ObserveFault(fault, history, start);
         var end = ProbeLedger.Now;
+        await observation.CancelAsync();
+
         _results.AddRange([.. _probes.SelectMany(probe => probe.MeasurePauses(start, end)), (Metric.Observed, end - start)]);
+        _results.AddRange([.. fault.Measure(), (Metric.Exits, _cluster.Exits)]);
         if (outage.MinSeconds >= 2 * AdaptationSeconds)
         {
             _results.Add((Metric.LateP90, 1000 * _probes.Max(probe => probe.Ledger.GetP90(start + AdaptationSeconds, end))));
         }
 
-        _results.Add((Metric.Exits, _cluster.Exits));
         _results.AddRange(repair is null ? [] : await repair);
-        if (fault.Activity is { IsFaulted: true })
-        {
-            await fault.Activity;
-        }
-
+        _results.AddRange(newClients is null ? [] : Metric.NewClients.ToValues(await newClients));
         var hasResumed = _probes.All(probe => probe.Ledger.HasServedSince(end - HealthySeconds));
+        await (fault.Activity is { IsFaulted: true } ? fault.Activity : diagnosis);
         fault.End?.Invoke();
         if (!hasResumed && fault.End is not null)
         {
             var ended = ProbeLedger.Now;
             hasResumed = Observe(PatienceSeconds, () => _probes.All(probe => probe.Ledger.HasServedSince(ended)));
-            _results.AddRange(new Period(ProbeLedger.Now - ended, !hasResumed).ToValues(Metric.Recovery));
+            _results.AddRange(Metric.Recovery.ToValues(new(ProbeLedger.Now - ended, !hasResumed)));
         }
 
         CountRecords(history, hasResumed);
+        if (doctor is not null)
+        {
+            doctor.Examine();
+            _results.Add((Metric.Diagnosed, doctor.Naming is null ? 0 : 1));
+            Console.WriteLine($"{NotePrefix}doctor: {doctor.Naming ?? "no new finding names the node"}");
+        }
+    }
+
+    // Returns when the clients are healthy or the time is over. The task has the figures of the damaged files.
+    private Task<List<(Metric, double)>>? ObserveFault(ActiveFault fault, StoredHistory? history, double start)
+    {
+        var (launched, effective) = (ProbeLedger.Now, start);
+        if (history is not null)
+        {
+            // A JVM starts slowly, and damaged files have no effect before that. Each program is observed equally long after its start.
+            var responding = Task.Run(() => WaitForVictim(launched + PatienceSeconds));
+            Observe(PatienceSeconds, () => responding.IsCompleted || _cluster.Exits > 0);
+            effective = ProbeLedger.Now;
+            _ = ElectUntilAsync(effective + outage.MaxSeconds);
+        }
+
+        var repair = history is null ? null : RunOnThread(() => WatchRepair(history, launched, effective));
+        var activities = Task.WhenAll(fault.Activity ?? Task.CompletedTask, repair ?? Task.CompletedTask);
+        Observe(effective + outage.MaxSeconds - ProbeLedger.Now, () =>
+            ProbeLedger.Now > effective + outage.MinSeconds && activities.IsCompleted && AreHealthy()
+        );
+        return repair;
+    }
+
+    private void AwaitExpiry()
+    {
+        if (_cluster.Certificate is { HasExpired: true })
+        {
+            throw new InvalidOperationException("the certificate expired before the clients were ready. Lower --parallel");
+        }
+
+        Observe(Wait.LimitSeconds, () => _cluster.Certificate is null or { HasExpired: true });
+    }
+
+    private Period WatchNewClients(CancellationToken observation)
+    {
+        var attempts = new AttemptLog();
+        while (!observation.WaitHandle.WaitOne(TimeSpan.FromSeconds(2)))
+        {
+            var began = ProbeLedger.Now;
+            var values = LibrdkafkaProbe.Replay(_cluster.ProbeEndpoint, _probes[0].Topic, ProbeLedger.Partitions, TimeSpan.FromSeconds(5));
+            attempts.Add(began, ProbeLedger.Now, ProbeLedger.CoversAllPartitions(values));
+        }
+
+        return attempts.Disruption;
     }
 
     private void WaitForVictim(double end)
@@ -98,7 +150,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         foreach (var probe in _probes)
         {
             await _cluster.CreateTopicAsync(probe.Topic, [leader, .. _cluster.Others]);
-            probe.Start(_cluster.Servers, await _cluster.FindGroupAsync(probe.Topic, leader));
+            probe.Start(_cluster.ProbeEndpoint, await _cluster.FindGroupAsync(probe.Topic, leader));
         }
 
         var history = outage.DamagesFiles ? new StoredHistory(_cluster) : null;
@@ -139,20 +191,20 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
     // Replays the history and compares the replicas, until both are intact.
     private List<(Metric, double)> WatchRepair(StoredHistory history, double launched, double effective)
     {
-        var (firstGap, lastGap, isComplete, intactSince) = ((double?)null, 0.0, false, (double?)null);
+        var (replays, isComplete, intactSince) = (new AttemptLog(), false, (double?)null);
         while (ProbeLedger.Now < effective + (isComplete && intactSince is not null ? outage.MinSeconds : outage.MaxSeconds))
         {
             var began = ProbeLedger.Now;
             isComplete = history.CountMissing(patienceSeconds: 4) == 0;
-            (firstGap, lastGap) = isComplete ? (firstGap, lastGap) : (firstGap ?? began, ProbeLedger.Now);
+            replays.Add(began, ProbeLedger.Now, isComplete);
             intactSince = history.CountDamagedReplicas() == 0 && _cluster.IsFullyReplicated() ? intactSince ?? ProbeLedger.Now : null;
             Thread.Sleep(1000);
         }
 
         List<(Metric, double)> results =
         [
-            .. new Period(lastGap - firstGap ?? 0, !isComplete).ToValues(Metric.Unreadable),
-            .. new Period((intactSince ?? ProbeLedger.Now) - launched, intactSince is null).ToValues(Metric.Repair),
+            .. Metric.Unreadable.ToValues(replays.Disruption),
+            .. Metric.Repair.ToValues(new((intactSince ?? ProbeLedger.Now) - launched, intactSince is null)),
             (Metric.DamagedReplicas, history.CountDamagedReplicas()),
         ];
         if (intactSince is not null)
@@ -175,7 +227,9 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         Observe(PatienceSeconds, () =>
         {
             var audits = Array.ConvertAll(_probes, probe =>
-                probe.Ledger.Audit(LibrdkafkaProbe.Replay(_cluster.Servers, probe.Topic, ProbeLedger.Partitions, TimeSpan.FromSeconds(5)))
+                probe.Ledger.Audit(
+                    LibrdkafkaProbe.Replay(new(_cluster.Servers), probe.Topic, ProbeLedger.Partitions, TimeSpan.FromSeconds(5))
+                )
             );
             (lost, duplicates) = (audits.Sum(audit => audit.Lost) + (history?.CountMissing(5) ?? 0), audits.Sum(audit => audit.Duplicates));
             return lost == 0 || (hasResumed && ++attempts == 3);

@@ -12,7 +12,16 @@ namespace Barnabas.Compare.Workloads.Outages;
 /// <param name="Java">The command of a JVM for the probe.</param>
 /// <param name="ClassFolder">The folder with the compiled probe.</param>
 /// <param name="Barnabas">The executable whose doctor examines the cluster, or null for a cluster of Kafka.</param>
-internal sealed record OutagePlan(string Outage, BrokerProgram Commands, string Settings, string Folder, LoopDisk[] Disks, string[] Java, string ClassFolder, string? Barnabas);
+internal sealed record OutagePlan(
+    string Outage,
+    BrokerProgram Commands,
+    string Settings,
+    string Folder,
+    LoopDisk[] Disks,
+    string[] Java,
+    string ClassFolder,
+    string? Barnabas
+);
 
 /// <summary>
 /// Runs an <see cref="OutageRound"/> in a process with a new network namespace. This process owns the disks, so that it can thaw them
@@ -60,9 +69,12 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
             var (classes, barnabas) = (contender.Broker.Folder, contender.IsPeer ? null : contender.Program);
             var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(classes), classes, barnabas);
             string[] round = ["dotnet", typeof(OutageRound).Assembly.Location, OutageRound.Command, JsonSerializer.Serialize(plan)];
-            var lines = new List<string[]>();
+            var output = new List<string>();
+            ChildProcess.Run(["unshare", "--net", .. round], folder, onLine: output.Add);
 
-            ChildProcess.Run(["unshare", "--net", .. round], folder, onLine: line => lines.Add(line.Split(' ')));
+            var notes = output.FindAll(line => line.StartsWith(OutageRound.NotePrefix, StringComparison.Ordinal));
+            notes.ForEach(note => Console.Error.WriteLine($"          {Name}: {note[OutageRound.NotePrefix.Length..]}"));
+            var lines = output.Except(notes).Select(line => line.Split(' '));
             Metric[] metrics = [.. Metric.All, .. Metric.All.Select(metric => metric.Unfinished)];
             return [.. lines.Select(words => (metrics.Single(each => each.Key == words[0]), double.Parse(words[1], provider: null)))];
         }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
 
 namespace Barnabas.Compare.Workloads.Outages.Lab;
 
@@ -28,30 +27,6 @@ internal static class FileDamage
         bytes[end - 4] ^= 1;
         File.WriteAllBytes(segment, bytes);
         Linux.Evict(segment);
-    }
-
-    /// <summary>Returns whether all complete batches of a segment have valid checksums. A broker may be appending the last one.</summary>
-    public static bool HasValidChecksums(ReadOnlySpan<byte> segment)
-    {
-        const int LengthEnd = 12,
-            ChecksumEnd = 21;
-        while (segment.Length > ChecksumEnd && LengthEnd + BinaryPrimitives.ReadInt32BigEndian(segment[8..]) is > ChecksumEnd and var size && size <= segment.Length)
-        {
-            var checksum = uint.MaxValue;
-            foreach (var value in segment[ChecksumEnd..size])
-            {
-                checksum = BitOperations.Crc32C(checksum, value);
-            }
-
-            if (~checksum != BinaryPrimitives.ReadUInt32BigEndian(segment[(ChecksumEnd - sizeof(uint))..]))
-            {
-                return false;
-            }
-
-            segment = segment[size..];
-        }
-
-        return true;
     }
 
     /// <summary>Reads a file, and does not leave it in the page cache, which would change what the broker's own reads find there.</summary>

@@ -6,11 +6,18 @@ using Barnabas.Messages;
 
 namespace Barnabas.Compare.Workloads.Outages.Lab;
 
-/// <summary>The runaway clients. A flood ends after its number of attempts, whether or not the nodes accept them. Stateless.</summary>
+/// <summary>
+/// The runaway clients. A flood ends after its number of attempts, accepted or not, or with the observation. Stateless.
+/// </summary>
 internal static class Floods
 {
+    public const string ClientId = "runaway";
+
     private const string Topic = "flood";
-    private const int Window = 200,
+
+    // Kafka handles one request of a connection at a time, so a few connections would give it a much lower rate.
+    private const int ConnectionsPerNode = 12,
+        Window = 100,
         Partitions = 60;
 
     /// <summary>Opens idle connections to a node.</summary>
@@ -29,7 +36,7 @@ internal static class Floods
     }
 
     /// <summary>Commits one offset for each of many groups.</summary>
-    public static Task CreateGroupsAsync(LabCluster cluster, int count) => RunAsync(cluster, count, (node, client) =>
+    public static ActiveFault CreateGroups(LabCluster cluster, int count) => Start(cluster, count, (node, client) =>
         {
             var prefix = $"{Guid.NewGuid()}"[..13];
             var lookup = new FindCoordinatorRequest { CoordinatorKeys = [.. Enumerable.Range(0, 3 * Window).Select(i => $"{prefix}-{i}")] };
@@ -41,43 +48,63 @@ internal static class Floods
                     GroupId = coordinator.Key,
                     Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = 1 }] }],
                 };
-            return CallAll<OffsetCommitResponse>(client, [.. commits], 8).Count;
+            var responses = CallAll<OffsetCommitResponse>(client, [.. commits], 8);
+            return (responses.Count, responses.Count(response => response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None }] }]));
         });
 
     /// <summary>Writes one record with each of many producer IDs.</summary>
-    public static Task CreateProducersAsync(LabCluster cluster, int count) => RunAsync(cluster, count, (node, client) =>
+    public static ActiveFault CreateProducers(LabCluster cluster, int count) => Start(cluster, count, (node, client) =>
         {
             var metadata = client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, 12);
-            var led = metadata.Topics[0].Partitions.FindAll(partition => partition.LeaderId == node.Id);
-            var requests = Enumerable.Repeat(new InitProducerIdRequest { TransactionalId = null }, led.Count == 0 ? 0 : Window);
-            var ids = CallAll<InitProducerIdResponse>(client, [.. requests], 4);
-            var writes = ids.Where(id => id.ErrorCode == ErrorCode.None)
-                .Select((id, index) => CreateProduce(led[index % led.Count].PartitionIndex, id.ProducerId));
-            CallAll<ProduceResponse>(client, [.. writes], 9);
-            return ids.Count;
+            int[] led = [.. metadata.Topics[0].Partitions.Where(each => each.LeaderId == node.Id).Select(each => each.PartitionIndex)];
+            if (led.Length == 0)
+            {
+                return (0, 0);
+            }
+
+            var requests = Enumerable.Repeat(new InitProducerIdRequest { TransactionalId = null }, Window);
+            var ids = CallAll<InitProducerIdResponse>(client, [.. requests], 4).Where(id => id.ErrorCode == ErrorCode.None);
+            var writes = ids.Select(id => id.ProducerId).Chunk(led.Length).Select(chunk => CreateProduce(led, chunk));
+            var results = CallAll<ProduceResponse>(client, [.. writes], 9).SelectMany(response => response.Responses);
+            return (Window, results.SelectMany(topic => topic.PartitionResponses).Count(each => each.ErrorCode == ErrorCode.None));
         });
 
-    // Runs one connection to each node. A step returns its number of attempts.
-    private static async Task RunAsync(LabCluster cluster, int count, Func<BenchBroker, LoadClient, int> step)
+    private static ActiveFault Start(LabCluster cluster, int count, Func<BenchBroker, LoadClient, (int Attempts, int Accepted)> step)
     {
-        await cluster.CreateTopicAsync(Topic, Enumerable.Range(0, Partitions).Select(i => cluster.Nodes[i % cluster.Nodes.Length]));
-        await Task.WhenAll(cluster.Nodes.Select(node => Task.Factory.StartNew(() => Run(node), TaskCreationOptions.LongRunning)));
+        var (attempts, accepted, hasEnded) = (0, 0, false);
+        return new(End: () => Volatile.Write(ref hasEnded, true), RunAsync())
+        {
+            Measure = () => [(Metric.Attempts, Volatile.Read(ref attempts)), (Metric.Accepted, Volatile.Read(ref accepted))],
+        };
+
+        bool Continues() => Volatile.Read(ref attempts) < count && !Volatile.Read(ref hasEnded);
+
+        async Task RunAsync()
+        {
+            await cluster.CreateTopicAsync(Topic, Enumerable.Range(0, Partitions).Select(i => cluster.Nodes[i % cluster.Nodes.Length]));
+            await Task.WhenAll(
+                from node in cluster.Nodes
+                from connection in Enumerable.Range(0, ConnectionsPerNode)
+                select Task.Factory.StartNew(() => Run(node), TaskCreationOptions.LongRunning)
+            );
+        }
 
         void Run(BenchBroker node)
         {
-            for (; Volatile.Read(ref count) > 0; Thread.Sleep(200))
+            for (; Continues(); Thread.Sleep(1000))
             {
                 try
                 {
-                    using var client = new LoadClient(node.Port, node.Host) { ClientId = "runaway" };
-                    for (var attempts = 1; attempts > 0 && Volatile.Read(ref count) > 0; Interlocked.Add(ref count, -attempts))
+                    using var client = new LoadClient(node.Port, node.Host) { ClientId = ClientId };
+                    while (Continues() && step(node, client) is { Attempts: > 0 } result)
                     {
-                        attempts = step(node, client);
+                        Interlocked.Add(ref attempts, result.Attempts);
+                        Interlocked.Add(ref accepted, result.Accepted);
                     }
                 }
                 catch (Exception error) when (error is SocketException or EndOfStreamException)
                 {
-                    // The node has exited, and will be restarted.
+                    // The node has closed the connection, or has exited and will be restarted.
                 }
             }
         }
@@ -91,14 +118,23 @@ internal static class Floods
         return requests.ConvertAll(_ => client.Receive<T>(version));
     }
 
-    private static ProduceRequest CreateProduce(int partition, long producerId) =>
+    private static ProduceRequest CreateProduce(int[] partitions, long[] producerIds) =>
         new()
         {
             Acks = -1,
             TimeoutMs = 30_000,
             TopicData =
             [
-                new() { Name = Topic, PartitionData = [new() { Index = partition, Records = ProducerIdLoad.CreateBatch(producerId) }] },
+                new()
+                {
+                    Name = Topic,
+                    PartitionData =
+                    [
+                        .. partitions.Zip(producerIds, (partition, id) =>
+                            new ProduceRequest.PartitionProduceData { Index = partition, Records = ProducerIdLoad.CreateBatch(id) }
+                        ),
+                    ],
+                },
             ],
         };
 }

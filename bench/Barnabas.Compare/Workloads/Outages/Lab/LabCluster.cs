@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Compare.Workloads.Outages.Probes;
 using Barnabas.Messages;
 
 namespace Barnabas.Compare.Workloads.Outages.Lab;
@@ -24,6 +25,7 @@ internal sealed class LabCluster
             node.Configure($"{(outage.HasMetadataDisk ? $"metadata.log.dir={plan.Folder}/metadata-{node.Id}" : "")} {plan.Settings}");
         }
 
+        Certificate = outage.Setup.UsesTls ? new ExpiringCertificate(Nodes) : null;
         Admin = new Admin(new AdminOptions { BootstrapServers = Servers, OnWarning = _ => { } });
     }
 
@@ -34,6 +36,15 @@ internal sealed class LabCluster
     public Admin Admin { get; }
 
     public string Servers => string.Join(',', Nodes.Select(node => node.Address));
+
+    /// <summary>The certificate of the replication and of the probes, or null if they use plaintext.</summary>
+    public ExpiringCertificate? Certificate { get; }
+
+    /// <summary>The listeners of the probes. Everything else uses the plaintext ones.</summary>
+    public Endpoint ProbeEndpoint =>
+        Certificate is null
+            ? new(Servers)
+            : new(string.Join(',', Nodes.Select(node => $"{node.Host}:{node.GetPort("SSL")}")), Certificate.CaFile);
 
     /// <summary>The node that was the active controller before the fault.</summary>
     public BenchBroker Controller { get; private set; } = null!;

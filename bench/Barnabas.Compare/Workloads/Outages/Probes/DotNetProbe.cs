@@ -6,10 +6,17 @@ namespace Barnabas.Compare.Workloads.Outages.Probes;
 internal sealed class DotNetProbe() : Probe("dotnet", Metric.DotNetWrites, Metric.DotNetReads)
 {
     /// <inheritdoc/>
-    protected override Action<int, string> Connect(string servers, string group)
+    protected override Action<int, string> Connect(Endpoint endpoint, string group)
     {
-        _ = ConsumeAsync(servers, group);
-        var producer = new Producer<string?, string>(new() { BootstrapServers = servers, OnWarning = _ => { } });
+        _ = ConsumeAsync(endpoint, group);
+        var producer = new Producer<string?, string>(
+            new()
+            {
+                BootstrapServers = endpoint.Servers,
+                Security = { UseTls = endpoint.CaFile is not null, CaFile = endpoint.CaFile },
+                OnWarning = _ => { },
+            }
+        );
         return (partition, value) => _ = SendAsync(producer, new(Topic, null, value) { Partition = partition });
     }
 
@@ -26,12 +33,13 @@ internal sealed class DotNetProbe() : Probe("dotnet", Metric.DotNetWrites, Metri
         }
     }
 
-    private async Task ConsumeAsync(string servers, string group)
+    private async Task ConsumeAsync(Endpoint endpoint, string group)
     {
         await using var consumer = new Consumer<string?, string>(
             new()
             {
-                BootstrapServers = servers,
+                BootstrapServers = endpoint.Servers,
+                Security = { UseTls = endpoint.CaFile is not null, CaFile = endpoint.CaFile },
                 GroupId = group,
                 OffsetReset = OffsetReset.Earliest,
                 OnWarning = _ => { },

@@ -6,9 +6,10 @@ namespace Barnabas.Compare.Workloads.Outages.Probes;
 internal sealed class JavaProbe(string folder, string[] java) : Probe("java", Metric.JavaWrites, Metric.JavaReads)
 {
     /// <inheritdoc/>
-    protected override Action<int, string> Connect(string servers, string group)
+    protected override Action<int, string> Connect(Endpoint endpoint, string group)
     {
-        var process = new ChildProcess([.. java, "-Xmx256m", "-XX:TieredStopAtLevel=1", "Probe", servers, Topic, group], folder, OnLine);
+        string[] arguments = [endpoint.Servers, Topic, group, endpoint.CaFile ?? ""];
+        var process = new ChildProcess([.. java, "-Xmx256m", "-XX:TieredStopAtLevel=1", "Probe", .. arguments], folder, OnLine);
         return (partition, value) => process.Input.WriteLine($"{partition} {value}");
     }
 

@@ -1,3 +1,4 @@
+using Barnabas.Compare.Workloads.Outages.Calculations;
 using Confluent.Kafka;
 
 namespace Barnabas.Compare.Workloads.Outages.Probes;
@@ -6,10 +7,10 @@ namespace Barnabas.Compare.Workloads.Outages.Probes;
 internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaWrites, Metric.LibrdkafkaReads)
 {
     /// <summary>Returns the values that a new consumer receives, until all partitions end or nothing arrives for a time.</summary>
-    public static List<string> Replay(string servers, string topic, int partitions, TimeSpan patience)
+    public static List<string> Replay(Endpoint endpoint, string topic, int partitions, TimeSpan patience)
     {
         using var consumer = CreateConsumer(
-            servers,
+            endpoint,
             new()
             {
                 GroupId = "replay",
@@ -37,9 +38,9 @@ internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaW
     }
 
     /// <inheritdoc/>
-    protected override Action<int, string> Connect(string servers, string group)
+    protected override Action<int, string> Connect(Endpoint endpoint, string group)
     {
-        var consumer = CreateConsumer(servers, new() { GroupId = group });
+        var consumer = CreateConsumer(endpoint, new() { GroupId = group });
         consumer.Subscribe(Topic);
         RunInBackground(() =>
         {
@@ -49,7 +50,7 @@ internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaW
             }
         });
 
-        var config = new ProducerConfig { BootstrapServers = servers, EnableIdempotence = true };
+        var config = Configure(new ProducerConfig { EnableIdempotence = true }, endpoint);
         var producer = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { }).Build();
         return (partition, value) =>
         {
@@ -66,10 +67,22 @@ internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaW
         };
     }
 
-    private static IConsumer<Ignore, string> CreateConsumer(string servers, ConsumerConfig config)
+    private static T Configure<T>(T config, Endpoint endpoint)
+        where T : ClientConfig
     {
-        (config.BootstrapServers, config.AutoOffsetReset) = (servers, AutoOffsetReset.Earliest);
-        return new ConsumerBuilder<Ignore, string>(config).SetLogHandler((_, _) => { }).Build();
+        config.BootstrapServers = endpoint.Servers;
+        if (endpoint.CaFile is not null)
+        {
+            (config.SecurityProtocol, config.SslCaLocation) = (SecurityProtocol.Ssl, endpoint.CaFile);
+        }
+
+        return config;
+    }
+
+    private static IConsumer<Ignore, string> CreateConsumer(Endpoint endpoint, ConsumerConfig config)
+    {
+        config.AutoOffsetReset = AutoOffsetReset.Earliest;
+        return new ConsumerBuilder<Ignore, string>(Configure(config, endpoint)).SetLogHandler((_, _) => { }).Build();
     }
 
     private static ConsumeResult<Ignore, string>? TryConsume(IConsumer<Ignore, string> consumer)

@@ -1,3 +1,5 @@
+using Barnabas.Compare.Workloads.Outages.Calculations;
+
 namespace Barnabas.Compare.Workloads.Outages.Probes;
 
 /// <summary>
@@ -18,9 +20,9 @@ internal abstract class Probe(string topic, Metric writes, Metric reads)
     public ProbeLedger Ledger { get; } = new(() => ProbeLedger.Now);
 
     /// <summary>Starts to consume, and to send ten records a second to each partition.</summary>
-    public void Start(string servers, string group)
+    public void Start(Endpoint endpoint, string group)
     {
-        var send = Connect(servers, group);
+        var send = Connect(endpoint, group);
         RunInBackground(() =>
         {
             for (; !_isStopped; Thread.Sleep(IntervalMs))
@@ -36,11 +38,11 @@ internal abstract class Probe(string topic, Metric writes, Metric reads)
     public (Metric, double)[] MeasurePauses(double start, double end)
     {
         var pauses = Ledger.GetPauses(start, end);
-        return [.. pauses.Writes.ToValues(writes), .. pauses.Reads.ToValues(reads)];
+        return [.. writes.ToValues(pauses.Writes), .. reads.ToValues(pauses.Reads)];
     }
 
     protected static void RunInBackground(Action action) => new Thread(() => action()) { IsBackground = true }.Start();
 
     /// <summary>Creates the clients, and returns the action that sends a value to a partition without waiting.</summary>
-    protected abstract Action<int, string> Connect(string servers, string group);
+    protected abstract Action<int, string> Connect(Endpoint endpoint, string group);
 }

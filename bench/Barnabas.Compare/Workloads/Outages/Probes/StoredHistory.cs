@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Compare.Workloads.Outages.Calculations;
 using Barnabas.Compare.Workloads.Outages.Lab;
 
 namespace Barnabas.Compare.Workloads.Outages.Probes;
@@ -28,14 +29,18 @@ internal sealed class StoredHistory(LabCluster cluster)
     }
 
     /// <summary>Returns the number of records that a new consumer does not receive intact.</summary>
-    public int CountMissing(double patienceSeconds) => _values.Except(LibrdkafkaProbe.Replay(cluster.Servers, Topic, 1, TimeSpan.FromSeconds(patienceSeconds))).Count();
+    public int CountMissing(double patienceSeconds) =>
+        _values.Except(LibrdkafkaProbe.Replay(new(cluster.Servers), Topic, 1, TimeSpan.FromSeconds(patienceSeconds))).Count();
 
     /// <summary>Returns the number of replicas whose segments differ from those before the fault, or whose internal logs are corrupt.</summary>
     public int CountDamagedReplicas() => cluster.Nodes.Count(node => !IsIntact(node));
 
     /// <summary>Returns the size of the victim's segments that were written after a time.</summary>
     public long GetBytesWrittenSince(DateTime time) =>
-        FileDamage.ListSegments(cluster.Victim.Data, Folder).Where(path => File.GetLastWriteTimeUtc(path) > time).Sum(path => new FileInfo(path).Length);
+        FileDamage
+            .ListSegments(cluster.Victim.Data, Folder)
+            .Where(path => File.GetLastWriteTimeUtc(path) > time)
+            .Sum(path => new FileInfo(path).Length);
 
     private static byte[] ReadLog(BenchBroker node) => [.. FileDamage.ListSegments(node.Data, Folder).SelectMany(FileDamage.Peek)];
 
@@ -45,7 +50,7 @@ internal sealed class StoredHistory(LabCluster cluster)
         {
             // The pattern omits folders that a broker has set aside under a longer name.
             var internalLogs = FileDamage.ListSegments(node.Data, "__*-?").Concat(FileDamage.ListSegments(node.Data, "__*-??"));
-            return ReadLog(node).AsSpan().SequenceEqual(_log) && internalLogs.All(path => FileDamage.HasValidChecksums(FileDamage.Peek(path)));
+            return ReadLog(node).AsSpan().SequenceEqual(_log) && internalLogs.All(path => Checksums.AreValid(FileDamage.Peek(path)));
         }
         catch (IOException)
         {

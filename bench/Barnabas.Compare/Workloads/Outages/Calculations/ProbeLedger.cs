@@ -1,4 +1,6 @@
-namespace Barnabas.Compare.Workloads.Outages.Probes;
+using System.Diagnostics;
+
+namespace Barnabas.Compare.Workloads.Outages.Calculations;
 
 /// <summary>The times at which the records of one topic were sent, acknowledged and read. Thread-safe.</summary>
 /// <param name="clock">Returns the time in seconds.</param>
@@ -15,7 +17,7 @@ internal sealed class ProbeLedger(Func<double> clock)
     private readonly List<Entry> _entries = [];
 
     /// <summary>The monotonic time in seconds.</summary>
-    public static double Now => Linux.NowNs / 1e9;
+    public static double Now => Stopwatch.GetElapsedTime(0).TotalSeconds;
 
     /// <summary>The number of sends that have ended with an error.</summary>
     public int Failures => Copy().Count(entry => entry.HasFailed);
@@ -36,6 +38,10 @@ internal sealed class ProbeLedger(Func<double> clock)
         }
     }
 
+    /// <summary>Returns whether values include an intact record of every partition.</summary>
+    public static bool CoversAllPartitions(IEnumerable<string> values) =>
+        values.Select(value => ParseNumber(value) % Partitions).OfType<int>().Distinct().Count() == Partitions;
+
     public void OnSent(string value, bool isAcknowledged) =>
         Update(value, entry => isAcknowledged ? entry with { Acknowledged = clock() } : entry with { HasFailed = true });
 
@@ -51,7 +57,10 @@ internal sealed class ProbeLedger(Func<double> clock)
 
     /// <summary>Whether each partition has a record that was sent since a time, acknowledged and read.</summary>
     public bool HasServedSince(double start) =>
-        Copy().Where(entry => entry is { Acknowledged: not null, Read: not null } && entry.Sent >= start).DistinctBy(entry => entry.Number % Partitions).Count() == Partitions;
+        Copy()
+            .Where(entry => entry is { Acknowledged: not null, Read: not null } && entry.Sent >= start)
+            .DistinctBy(entry => entry.Number % Partitions)
+            .Count() == Partitions;
 
     /// <summary>Returns the longest times within a period in which a partition had no acknowledgement, and no new record.</summary>
     public (Period Writes, Period Reads) GetPauses(double start, double end)
@@ -60,7 +69,9 @@ internal sealed class ProbeLedger(Func<double> clock)
         {
             var partitions = Copy()
                 .GroupBy(entry => entry.Number % Partitions, getTime)
-                .Select(times => times.OfType<double>().Where(time => time > start && time < end).Append(start).Append(end).Order().ToList())
+                .Select(times =>
+                    times.OfType<double>().Where(time => time > start && time < end).Append(start).Append(end).Order().ToList()
+                )
                 .ToList();
             return new(
                 partitions.Max(times => times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max()),
@@ -86,6 +97,9 @@ internal sealed class ProbeLedger(Func<double> clock)
             stored.Count - stored.Distinct().Count()
         );
 
+    private static int? ParseNumber(string value) =>
+        value.Length == ValueBytes && int.TryParse(value.AsSpan(0, Digits), out var number) && value == CreateValue(number) ? number : null;
+
     private Entry[] Copy()
     {
         lock (_entries)
@@ -98,7 +112,7 @@ internal sealed class ProbeLedger(Func<double> clock)
     {
         lock (_entries)
         {
-            if (value.Length == ValueBytes && int.TryParse(value.AsSpan(0, Digits), out var number) && value == CreateValue(number))
+            if (ParseNumber(value) is { } number)
             {
                 _entries[number] = change(_entries[number]);
             }
