@@ -76,7 +76,6 @@ internal static class OutageTables
             run.DescribeIfAny(Metric.FailedSends, value => $"failed sends: {value}"),
             run.Describe(Metric.Recovery, value => $"clients need {value} s after the fault's end"),
             run.Find(Metric.Rewritten) is { Median: > 0 } size ? $"{Metric.Rewritten.Format(size)} rewritten" : null,
-            run.Describe(Metric.Accepted, value => $"{value} of {run.Describe(Metric.Attempts, attempts => attempts)} attempts accepted"),
         ];
         var effects = string.Join("; ", ListHarm(run).Concat(others.OfType<string>()));
         return string.Join(" | ", [.. pauses, effects, run.Describe(Metric.Observed, value => $"{value} s")]);
@@ -95,6 +94,7 @@ internal static class OutageTables
                 ? run.Describe(Metric.DamagedReplicas, value => $"damaged replicas: {value}")
                 : null,
             run.DescribeIfAny(Metric.Exits, value => $"node exits: {value}"),
+            run.Describe(Metric.Accepted, value => $"{value} of {run.Describe(Metric.Attempts, attempts => attempts)} attempts accepted"),
         }.OfType<string>();
 
     // One round on a shared machine does not justify fractions of a second. A lower bound must not be rounded up.

@@ -57,9 +57,9 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
         {
             commands = commands with { Server = ["env", $"DOTNET_GCHeapHardLimit={192 << 20:X}", .. commands.Server] };
         }
-        else if (!outage.LimitsHeap && contender.IsPeer)
+        else if (contender.IsPeer)
         {
-            // The load is light, and the optimizing compiler would only slow Kafka's restarts and the concurrent outages.
+            // In so short a run, the optimizing compiler takes more CPU time from Kafka and the concurrent outages than it saves.
             commands = commands with { Server = [commands.Server[0], "-XX:TieredStopAtLevel=1", .. commands.Server[1..]] };
         }
 

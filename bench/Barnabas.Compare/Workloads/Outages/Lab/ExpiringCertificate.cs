@@ -7,7 +7,7 @@ namespace Barnabas.Compare.Workloads.Outages.Lab;
 /// <summary>The certificate of all nodes, which is valid just long enough for the cluster and the clients to start. Immutable.</summary>
 internal sealed class ExpiringCertificate
 {
-    private const int LifetimeSeconds = 100;
+    private const int LifetimeSeconds = 120;
 
     private readonly DateTimeOffset _expiry = DateTimeOffset.UtcNow.AddSeconds(LifetimeSeconds);
 

@@ -16,7 +16,7 @@ internal static class Floods
     private const string Topic = "flood";
 
     // Kafka handles one request of a connection at a time, so a few connections would give it a much lower rate.
-    private const int ConnectionsPerNode = 12,
+    private const int ConnectionsPerNode = 64,
         Window = 100,
         Partitions = 60;
 

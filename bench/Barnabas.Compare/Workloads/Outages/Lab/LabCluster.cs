@@ -12,6 +12,7 @@ internal sealed class LabCluster
     private const long RestartDelayNs = 5_000_000_000;
 
     private readonly OutagePlan _plan;
+    private readonly bool _usesTls;
     private readonly Dictionary<BenchBroker, long> _restarts = [];
 
     public LabCluster(OutagePlan plan, Outage outage)
@@ -25,7 +26,7 @@ internal sealed class LabCluster
             node.Configure($"{(outage.HasMetadataDisk ? $"metadata.log.dir={plan.Folder}/metadata-{node.Id}" : "")} {plan.Settings}");
         }
 
-        Certificate = outage.Setup.UsesTls ? new ExpiringCertificate(Nodes) : null;
+        _usesTls = outage.Setup.UsesTls;
         Admin = new Admin(new AdminOptions { BootstrapServers = Servers, OnWarning = _ => { } });
     }
 
@@ -38,7 +39,7 @@ internal sealed class LabCluster
     public string Servers => string.Join(',', Nodes.Select(node => node.Address));
 
     /// <summary>The certificate of the replication and of the probes, or null if they use plaintext.</summary>
-    public ExpiringCertificate? Certificate { get; }
+    public ExpiringCertificate? Certificate { get; private set; }
 
     /// <summary>The listeners of the probes. Everything else uses the plaintext ones.</summary>
     public Endpoint ProbeEndpoint =>
@@ -69,6 +70,7 @@ internal sealed class LabCluster
     public async Task StartAsync(VictimRole role)
     {
         Array.ForEach(Nodes, node => node.Format());
+        Certificate = _usesTls ? new ExpiringCertificate(Nodes) : null;
         Array.ForEach(Nodes, node => node.Launch());
         Array.ForEach(Nodes, node => node.WaitUntilResponding());
         await RetryAsync("all brokers are registered", async () => (await Admin.Cluster.DescribeAsync()).Brokers.Count == Nodes.Length);
