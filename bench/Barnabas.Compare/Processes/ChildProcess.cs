@@ -7,6 +7,7 @@ internal sealed class ChildProcess : IDisposable
 {
     private const int MaxOutputLines = 12,
         MaxLineLength = 500,
+        KillSignal = 9,
         TerminateSignal = 15,
         JvmTerminatedCode = 128 + TerminateSignal,
         ContinueSignal = 18,
@@ -80,6 +81,24 @@ internal sealed class ChildProcess : IDisposable
         if (process.WaitForExit() != 0)
         {
             throw process.DescribeExit();
+        }
+    }
+
+    /// <summary>Like <see cref="Run"/>, but then kills the processes that the command has left behind, as it does if it crashes.</summary>
+    public static void RunInSession(string[] command, string folder, Action<string> onLine)
+    {
+        using var process = new ChildProcess(["setsid", .. command], folder, onLine, mayExit: true);
+        var group = process.Id;
+        try
+        {
+            if (process.WaitForExit() != 0)
+            {
+                throw process.DescribeExit();
+            }
+        }
+        finally
+        {
+            _ = Linux.Signal(-group, KillSignal);
         }
     }
 

@@ -70,7 +70,7 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
             var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(classes), classes, barnabas);
             string[] round = ["dotnet", typeof(OutageRound).Assembly.Location, OutageRound.Command, JsonSerializer.Serialize(plan)];
             var output = new List<string>();
-            ChildProcess.Run(["unshare", "--net", .. round], folder, onLine: output.Add);
+            ChildProcess.RunInSession(["unshare", "--net", .. round], folder, output.Add);
 
             var notes = output.FindAll(line => line.StartsWith(OutageRound.NotePrefix, StringComparison.Ordinal));
             notes.ForEach(note => Console.Error.WriteLine($"          {Name}: {note[OutageRound.NotePrefix.Length..]}"));
