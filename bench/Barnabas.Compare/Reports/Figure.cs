@@ -12,7 +12,9 @@ internal sealed record Figure(Workload Workload, Metric Metric, Samples Barnabas
     /// <summary>How many times better Barnabas is, or null if there is no such number.</summary>
     public double? Ratio => Kafka is null ? null : Metric.GetRatio(Barnabas, Kafka);
 
-    /// <summary>Whether Barnabas is worse. A disruption that did not end is worse than any that did, and two such are not compared.</summary>
+    /// <summary>
+    /// Whether Barnabas is worse. A disruption that did not end is worse than any that did, and two such are not compared.
+    /// </summary>
     public bool IsLoss =>
         Kafka is { IsLowerBound: false }
         && Metric.IsHigherBetter is { } isHigherBetter

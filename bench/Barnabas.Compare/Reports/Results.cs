@@ -57,7 +57,9 @@ internal sealed class WorkloadResult
             IsNative = HasOnlyPeer || Barnabas is { IsNative: true },
         };
 
-    /// <summary>Takes the figures of a program that this run has omitted from an earlier result, unless that is from another machine.</summary>
+    /// <summary>
+    /// Takes the figures of a program that this run has omitted from an earlier result, unless that is from another machine.
+    /// </summary>
     public void Complete(WorkloadResult earlier)
     {
         if (earlier.Machine != Machine)

@@ -100,9 +100,8 @@ internal static class Tables
         if (FindLostOutages(results) is { Length: > 0 } outages)
         {
             var compared = Figure.Select(results, Catalog.Select(Section.Outages)).Where(figure => figure.Kafka is not null);
-            sentences.Add(
-                $"In {outages.Length} of {compared.DistinctBy(figure => figure.Workload).Count()} outages, some figure is worse than Kafka's."
-            );
+            var count = compared.DistinctBy(figure => figure.Workload).Count();
+            sentences.Add($"In {outages.Length} of {count} outages, some figure is worse than Kafka's.");
         }
 
         return sentences.Count == 0
@@ -182,7 +181,8 @@ internal static class Tables
         static string GetCells(Workload workload, WorkloadResult run)
         {
             var rounds = DescribeRounds(workload, run);
-            return $"{run.Machine} | {run.Barnabas?.ToString() ?? (run.HasOnlyPeer ? "Not measured" : "Not recorded")} | {rounds} | {run.Scale} | {run.Kafka} | "
+            var build = run.Barnabas?.ToString() ?? (run.HasOnlyPeer ? "Not measured" : "Not recorded");
+            return $"{run.Machine} | {build} | {rounds} | {run.Scale} | {run.Kafka} | "
                 + $"{run.HeapMiB:N0} | {workload.DescribeWarmUp(run)} | {run.GcPausePercent}";
         }
 

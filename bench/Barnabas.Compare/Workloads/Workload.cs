@@ -41,7 +41,9 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// </summary>
     public virtual bool IsIsolated => false;
 
-    /// <summary>The limit of a run's measurement, if it has one. Concurrent runs start with the longest, so that they end together.</summary>
+    /// <summary>
+    /// The limit of a run's measurement, if it has one. Concurrent runs start with the longest, so that they end together.
+    /// </summary>
     public virtual int MaxSeconds => 0;
 
     /// <summary>Describes what a timed round measures, given the value of --seconds.</summary>

@@ -32,7 +32,9 @@ internal sealed class StoredHistory(LabCluster cluster)
     public int CountMissing(double patienceSeconds) =>
         _values.Except(LibrdkafkaProbe.Replay(new(cluster.Servers), Topic, 1, TimeSpan.FromSeconds(patienceSeconds))).Count();
 
-    /// <summary>Returns the number of replicas whose segments differ from those before the fault, or whose internal logs are corrupt.</summary>
+    /// <summary>
+    /// Returns the number of replicas whose segments differ from those before the fault, or whose internal logs are corrupt.
+    /// </summary>
     public int CountDamagedReplicas() => cluster.Nodes.Count(node => !IsIntact(node));
 
     /// <summary>Returns the size of the victim's segments that were written after a time.</summary>
