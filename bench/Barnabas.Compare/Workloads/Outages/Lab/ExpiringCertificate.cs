@@ -7,13 +7,12 @@ namespace Barnabas.Compare.Workloads.Outages.Lab;
 /// <summary>The certificate of all nodes, which is valid just long enough for the cluster and the clients to start. Immutable.</summary>
 internal sealed class ExpiringCertificate
 {
-    private const int LifetimeSeconds = 120;
-
-    private readonly DateTimeOffset _expiry = DateTimeOffset.UtcNow.AddSeconds(LifetimeSeconds);
+    private readonly DateTimeOffset _expiry;
 
     /// <summary>Replaces the keystore and the truststore of the nodes, which must not have started.</summary>
-    public ExpiringCertificate(BenchBroker[] nodes)
+    public ExpiringCertificate(BenchBroker[] nodes, int lifetimeSeconds)
     {
+        _expiry = DateTimeOffset.UtcNow.AddSeconds(lifetimeSeconds);
         using ECDsa caKey = ECDsa.Create(ECCurve.NamedCurves.nistP256),
             key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var caRequest = new CertificateRequest("CN=ca", caKey, HashAlgorithmName.SHA256);

@@ -70,7 +70,9 @@ internal sealed class LabCluster
     public async Task StartAsync(VictimRole role)
     {
         Array.ForEach(Nodes, node => node.Format());
-        Certificate = _usesTls ? new ExpiringCertificate(Nodes) : null;
+
+        // The observation begins at the expiry, so a longer lifetime only gives Kafka the time that it needs to start.
+        Certificate = _usesTls ? new ExpiringCertificate(Nodes, lifetimeSeconds: _plan.Barnabas is null ? 200 : 100) : null;
         Array.ForEach(Nodes, node => node.Launch());
         Array.ForEach(Nodes, node => node.WaitUntilResponding());
         await RetryAsync("all brokers are registered", async () => (await Admin.Cluster.DescribeAsync()).Brokers.Count == Nodes.Length);
