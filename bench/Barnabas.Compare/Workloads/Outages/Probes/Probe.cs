@@ -25,10 +25,17 @@ internal abstract class Probe(string topic, Metric writes, Metric reads)
         var send = Connect(endpoint, group);
         RunInBackground(() =>
         {
-            for (; !_isStopped; Thread.Sleep(IntervalMs))
+            try
             {
-                var (partition, value) = Ledger.Add();
-                send(partition, value);
+                for (; !_isStopped; Thread.Sleep(IntervalMs))
+                {
+                    var (partition, value) = Ledger.Add();
+                    send(partition, value);
+                }
+            }
+            catch (IOException) when (_isStopped)
+            {
+                // A Java producer that waits for metadata blocks this thread until the round kills its process.
             }
         });
     }
