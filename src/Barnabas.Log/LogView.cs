@@ -367,7 +367,10 @@ public sealed class LogView
                     slice = CreateSlice(found, maxBytes, minOneBatch);
 
                     // The residency check above has covered the end of the slice, unless its only batch exceeds the size limit.
-                    if (limit == ReadLimit.LogEnd && !TryVerifyEnd(found, slice.Bytes, mayWait || slice.Bytes.Length <= maxBytes))
+                    if (
+                        (mayWait || limit == ReadLimit.LogEnd)
+                        && !TryVerifyEnd(found, slice.Bytes, mayWait || slice.Bytes.Length <= maxBytes)
+                    )
                     {
                         slice = LogSlice.Empty(fetchOffset);
                         return false;
@@ -395,8 +398,8 @@ public sealed class LogView
     private bool IsMissingFromStart(long offset) =>
         Segments[0].MissingBefore is { } missing && offset >= Math.Max(missing.FirstOffset, LogStartOffset) && offset < missing.NextOffset;
 
-    // A follower or a move continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a
-    // corrupt one would make the new replica skip intact records. A reader at the end of the log has nothing to skip.
+    // A reader continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a corrupt one
+    // would make it skip intact records. A reader at the end of the log has nothing to skip, and cached reads of consumers are not verified.
     private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait) =>
         bytes.IsEmpty
         || (bytes.End == range.End && range.Index == Segments.Length - 1)

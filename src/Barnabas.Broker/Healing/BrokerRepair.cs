@@ -96,7 +96,7 @@ internal sealed class BrokerRepair : BrokerFeature
                 RepairState.Repairing => "the broker began to fetch the damaged segments from an intact copy",
                 RepairState.Copying => "the broker began to copy the whole log from the leader",
                 RepairState.NoIntactCopy => "none, because no reachable replica was intact",
-                RepairState.IsrTooSmall => "none, because the replica must leave the ISR for a new copy, and the ISR could not spare it",
+                RepairState.AwaitsController => "none, because the controller could not let the replica leave the ISR for a new copy",
                 RepairState.NoSpace => "none, because the disk had no space for the repair",
                 _ => HealingConditions.Disabled,
             },
@@ -126,7 +126,7 @@ internal sealed class BrokerRepair : BrokerFeature
         {
             var reported = Damage.Where(damage => damage.Replica.State.ReplicaCount > 1 && _broker.Live.Broker.IsHealingEnabled);
             _lifecycle.ReportDamaged([
-                .. reported.Take(MaxReported).Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition)),
+                .. reported.Take(MaxReported).Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition, each.MinIsrForCopy)),
             ]);
         }
     }

@@ -45,7 +45,7 @@ public sealed class BrokerLifecycle(
         _cordoned = [];
     private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
     private volatile List<Uuid> _demoted = [];
-    private (Uuid TopicId, int Partition)[] _damaged = [];
+    private (Uuid TopicId, int Partition, int MinIsrForCopy)[] _damaged = [];
 
     // The number of resignations, how many of them the controller has responded to, and the end of its metadata at that time.
     private long _resignations,
@@ -212,7 +212,7 @@ public sealed class BrokerLifecycle(
     }
 
     /// <summary>Reports all damaged replicas, which should not lead while others can.</summary>
-    public void ReportDamaged((Uuid TopicId, int Partition)[] replicas)
+    public void ReportDamaged((Uuid TopicId, int Partition, int MinIsrForCopy)[] replicas)
     {
         lock (_lock)
         {
@@ -322,7 +322,12 @@ public sealed class BrokerLifecycle(
             LostFollowers = [.. _impaired.LostFollowers],
             DamagedReplicas =
             [
-                .. _damaged.Select(each => new BrokerHeartbeatRequest.Damaged { TopicId = each.TopicId, PartitionIndex = each.Partition }),
+                .. _damaged.Select(each => new BrokerHeartbeatRequest.Damaged
+                {
+                    TopicId = each.TopicId,
+                    PartitionIndex = each.Partition,
+                    MinIsrForCopy = each.MinIsrForCopy,
+                }),
             ],
             MinInsyncReplicas = _impaired.MinInsyncReplicas,
             HasResigned = resignations != Volatile.Read(ref _settledResignations),

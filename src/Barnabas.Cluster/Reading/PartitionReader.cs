@@ -4,6 +4,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
+using Barnabas.Log.Repair;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Cluster.Reading;
@@ -129,9 +130,10 @@ public static class PartitionReader
     public static ReadResult FindByTimestamp(Replica replica, long? timestampMs, out LogView view, out TimestampedOffset? found)
     {
         found = null;
-        if (replica.Log.Missing is not null)
+        var awaitsRepair = GetCorruptionError(replica) == ErrorCode.KafkaStorageError && DamagedRange.List(replica.View).Count > 0;
+        if (awaitsRepair || replica.Log.Missing is not null)
         {
-            // A consumer that seeks to the result could skip the missing records. Incomplete followers also rely on this error.
+            // A consumer that seeks to the result could skip the damaged records. Incomplete followers also rely on this error.
             view = replica.View;
             return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError);
         }

@@ -13,7 +13,8 @@ namespace Barnabas.Cluster.Repair;
 public sealed class DirectoryRepair
 {
     private const int MaxAttempts = 4;
-    private const long PublishDelayMs = 20;
+    private const long PublishDelayMs = 20,
+        ChangeDelayMs = 20;
 
     private readonly ReplicaDirectory _directory;
     private readonly Loop _loop;
@@ -96,7 +97,8 @@ public sealed class DirectoryRepair
         {
             if (retriesNow && repair.DueUs is not null)
             {
-                Schedule(repair, delayMs: 0);
+                // The shard applies the change after this notification.
+                Schedule(repair, ChangeDelayMs);
             }
         }
         else if (!replica.HasEnded && DamagedRange.List(replica.View) is [var first, ..])

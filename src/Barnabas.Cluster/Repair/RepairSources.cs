@@ -24,6 +24,7 @@ internal sealed class RepairSources(Replica replica, ProcedureSteps steps, Repai
 
     // A broker ID, or the tier.
     private int? _preferred;
+    private bool _hasReportedDenial;
 
     /// <summary>Returns whether another copy has a valid batch in a range, and prefers that copy from then on.</summary>
     public async Procedure<bool> FindAsync(DamagedRange damage)
@@ -124,8 +125,17 @@ internal sealed class RepairSources(Replica replica, ProcedureSteps steps, Repai
         return rebuild.Append(bytes.Written) > 0 || rebuild.IsComplete;
     }
 
-    private Procedure<PeerBatches> FetchAsync(int brokerId, long offset) =>
-        steps.FromCallback<PeerBatches>(done => dependencies.Fetch(brokerId, replica, offset, done));
+    private async Procedure<PeerBatches> FetchAsync(int brokerId, long offset)
+    {
+        var response = await steps.FromCallback<PeerBatches>(done => dependencies.Fetch(brokerId, replica, offset, done));
+        if (response.Error == ErrorCode.TopicAuthorizationFailed && !_hasReportedDenial)
+        {
+            _hasReportedDenial = true;
+            dependencies.Report($"broker {brokerId} denies the repair of {replica.Partition}. Grant the brokers READ on that topic");
+        }
+
+        return response;
+    }
 
     private async Procedure<byte[]> ReadAsync(int source, long offset)
     {

@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 using Barnabas.Log.Repair;
 
 namespace Barnabas.Cluster.Repair;
@@ -15,8 +16,8 @@ public enum RepairState
     /// <summary>No reachable replica, and no tiered copy, is intact.</summary>
     NoIntactCopy,
 
-    /// <summary>The replica must leave the ISR for a new copy, but the ISR cannot spare it.</summary>
-    IsrTooSmall,
+    /// <summary>The replica needs a new copy, but still leads or is in the ISR.</summary>
+    AwaitsController,
 
     /// <summary>The disk has no space for the replacement above its reserve.</summary>
     NoSpace,
@@ -31,13 +32,16 @@ public enum RepairState
 /// <param name="State">The state of its repair.</param>
 public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairState State)
 {
+    /// <summary>The size that the ISR must keep if the replica asks to leave it for a new copy; otherwise 0.</summary>
+    public int MinIsrForCopy { get; init; }
+
     /// <summary>What the operator must do, or null if the repair needs no help.</summary>
     public string? Advice =>
         State switch
         {
-            RepairState.NoIntactCopy =>
-                "start all replicas; if none is intact, follow 'When no copy is intact' in docs/reference/disk-recovery.md",
-            RepairState.IsrTooSmall => "start all replicas, because the ISR must spare this one while it copies the log",
+            RepairState.NoIntactCopy or RepairState.AwaitsController =>
+                "follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.NoSpace when Replica.State.Config.Cleanup == CleanupPolicy.Compact => "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",
             RepairState.Disabled => "set barnabas.healing.enable=true",
             _ => null,

@@ -29,6 +29,9 @@ internal sealed class ReplicaRepair
     private RepairState _reported;
     private int _failures,
         _failuresWithSource;
+
+    // The leader epoch in which the leader's whole log was intact.
+    private int? _verifiedEpoch;
     private bool _hasRebuilt;
 
     public ReplicaRepair(
@@ -45,7 +48,7 @@ internal sealed class ReplicaRepair
         Damage = new ReplicaDamage(replica, first, RepairState.Repairing);
         if (!first.IsMissing)
         {
-            dependencies.Report($"{replica.Partition} is damaged in {replica.Log.DirectoryPath}: {first}, and are not served");
+            dependencies.Report($"{replica.Partition} is damaged in {replica.Log.DirectoryPath}: {first}");
         }
     }
 
@@ -66,6 +69,8 @@ internal sealed class ReplicaRepair
     /// <summary>The disk space that the current attempt may still need.</summary>
     public long ReservedBytes => _rebuild?.RequiredBytes ?? 0;
 
+    private bool IsLeaderVerified => _verifiedEpoch == _replica.State.LeaderEpoch;
+
     /// <summary>Repairs one segment. Returns the milliseconds until the next attempt, or null if nothing remains to repair.</summary>
     public async Procedure<long?> AttemptAsync()
     {
@@ -81,20 +86,26 @@ internal sealed class ReplicaRepair
         _failures = state is null ? 0 : _failures + 1;
 
         // Other replicas often need a moment to start, or to find their own damage.
-        var isPatient = _failures < FailuresUntilDoubt && state is RepairState.NoIntactCopy;
-        Damage = new ReplicaDamage(_replica, first, isPatient ? RepairState.Repairing : state ?? RepairState.Repairing);
-        if (state != RepairState.Copying)
+        var isPatient = _failures < FailuresUntilDoubt && (state is RepairState.NoIntactCopy or RepairState.AwaitsController);
+        var leavesIsr = IsLeaderVerified && (state is RepairState.AwaitsController or RepairState.Copying);
+        var minIsr = Math.Max(_replica.State.Config.MinInsyncReplicas, Math.Min(2, _replica.State.ReplicaCount - 1));
+        Damage = new ReplicaDamage(_replica, first, isPatient ? RepairState.Repairing : state ?? RepairState.Repairing)
         {
-            _replica.RepairOutlook = _failures < FailuresUntilDoubt ? RepairOutlook.Expected : RepairOutlook.Doubtful;
-        }
-
+            MinIsrForCopy = leavesIsr ? minIsr : 0,
+        };
+        _replica.RepairOutlook = state switch
+        {
+            RepairState.Copying => RepairOutlook.NeedsCopy,
+            _ when _failures < FailuresUntilDoubt => RepairOutlook.Expected,
+            _ => RepairOutlook.Doubtful,
+        };
         if (Damage.Advice is { } advice && Damage.State != _reported)
         {
             _reported = Damage.State;
             _dependencies.Report($"{_replica.Partition} cannot be repaired yet: {first}. To repair it, {advice}");
         }
 
-        return state is null ? 0 : Math.Max(Backoff.GetDelayMs(_failures - 1), GetIdleMs(beganUs, state.Value));
+        return state is null ? 0 : Math.Max(Backoff.GetDelayMs(_failures - 1), GetIdleMs(beganUs));
     }
 
     /// <summary>Deletes the files of an unfinished rebuild.</summary>
@@ -113,8 +124,7 @@ internal sealed class ReplicaRepair
     }
 
     // An attempt can read gigabytes before it fails.
-    private long GetIdleMs(long beganUs, RepairState state) =>
-        state == RepairState.NoIntactCopy && _failures > 1 ? IdleFactor * (_loop.NowUs - beganUs) / 1000 : 0;
+    private long GetIdleMs(long beganUs) => _failures > 1 ? IdleFactor * (_loop.NowUs - beganUs) / 1000 : 0;
 
     private void End()
     {
@@ -137,12 +147,14 @@ internal sealed class ReplicaRepair
             return RepairState.Repairing;
         }
 
-        if (
-            _replica.Log.Missing is { IsCorrupt: true }
-            || _replica is { RepairOutlook: RepairOutlook.NeedsCopy, Following.NeedsNewCopy: true }
-        )
+        if (_replica.Log.Missing is { IsCorrupt: true })
         {
             return RepairState.Copying;
+        }
+
+        if (IsLeaderVerified)
+        {
+            return await CopyAsync(damage);
         }
 
         // The leader can serve a follower what it does not serve a repair, if this broker may not read the topic.
@@ -223,43 +235,45 @@ internal sealed class ReplicaRepair
         return isInstalled ? Rebuild.Done : Rebuild.Busy;
     }
 
+    // The controller removes the replica from the ISR, because several replicas would otherwise count on each other to stay.
     private async Procedure<RepairState?> CopyAsync(DamagedRange damage)
     {
-        if (FindCopyObstacle(damage) is { } obstacle)
+        var state = _replica.State;
+        if (state.ReplicaCount == 1 || state.LeaderId < 0 || (_replica.IsIncomplete && !_replica.Following.NeedsNewCopy))
         {
-            return obstacle;
+            return RepairState.NoIntactCopy;
+        }
+
+        if (state.IsLeader)
+        {
+            return RepairState.AwaitsController;
+        }
+
+        if (!_replica.Shard.Health.FreeSpace.Has(_replica.View.SizeBytes))
+        {
+            return RepairState.NoSpace;
         }
 
         // An incomplete replica is outside the ISR already, so it loses nothing if the leader's log cannot be verified.
-        if (!(await _sources.VerifyAsync(_replica.State.LeaderId) ?? damage.IsMissing))
+        if (!IsLeaderVerified && !(await _sources.VerifyAsync(state.LeaderId) ?? damage.IsMissing))
         {
             return RepairState.NoIntactCopy;
         }
 
-        if (await RunOnShardAsync(() => FindCopyObstacle(damage) ?? RequestCopy(damage)) is not RepairState.Copying and var later)
+        _verifiedEpoch = state.LeaderEpoch;
+        if (!_replica.IsIncomplete && !await RunOnShardAsync(() => TryRequestCopy(damage)))
         {
-            return later ?? RepairState.Repairing;
+            return RepairState.AwaitsController;
         }
 
-        _dependencies.Report($"{_replica.Partition} copies the whole log from its leader, and keeps the old files as a stray directory");
+        if (Damage.State != RepairState.Copying)
+        {
+            _dependencies.Report(
+                $"{_replica.Partition} copies the whole log from its leader, and keeps the old files as a stray directory"
+            );
+        }
+
         return RepairState.Copying;
-    }
-
-    private RepairState? FindCopyObstacle(DamagedRange damage)
-    {
-        var state = _replica.State;
-        if (state.IsLeader || state.LeaderId < 0 || (_replica.IsIncomplete && !_replica.Following.NeedsNewCopy))
-        {
-            return RepairState.NoIntactCopy;
-        }
-
-        var isSpare = state.Isr.Length > state.Config.MinInsyncReplicas && state.Isr.Length >= Math.Min(3, state.ReplicaCount);
-        if (!damage.IsMissing && !isSpare && state.Isr.Contains(_dependencies.NodeId))
-        {
-            return RepairState.IsrTooSmall;
-        }
-
-        return _replica.Shard.Health.FreeSpace.Has(_replica.View.SizeBytes) ? null : RepairState.NoSpace;
     }
 
     // Returns the default if the replica is offline.
@@ -307,15 +321,15 @@ internal sealed class ReplicaRepair
     }
 
     // Runs on the shard.
-    private RepairState? RequestCopy(DamagedRange damage)
+    private bool TryRequestCopy(DamagedRange damage)
     {
-        _replica.RepairOutlook = RepairOutlook.NeedsCopy;
-        if (!_replica.IsIncomplete && !damage.IsMissing)
+        if (damage.IsMissing || _replica.IsIncomplete || !IsLeaderVerified || _replica.State.Isr.Contains(_dependencies.NodeId))
         {
-            _replica.Log.Repair.RequestCopy(damage);
-            _dependencies.Replicas.Reopen(_replica, watches: true);
+            return false;
         }
 
-        return RepairState.Copying;
+        _replica.Log.Repair.RequestCopy(damage);
+        _dependencies.Replicas.Reopen(_replica, watches: true);
+        return true;
     }
 }

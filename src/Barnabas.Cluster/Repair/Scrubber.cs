@@ -18,6 +18,7 @@ internal sealed class Scrubber
 {
     private const int StepBytes = 256 << 10,
         MinChargedBytes = 16 << 10,
+        MaxReadFailures = 6,
         IdleFactor = 20;
     private const long InitialDelayMs = 10_000,
         PassIntervalMs = 86_400_000,
@@ -36,6 +37,7 @@ internal sealed class Scrubber
     private readonly HashSet<Replica> _inspected = [];
     private PartitionOffset? _next;
     private long _storedUs;
+    private int _unpacedBytes;
     private bool _isLoaded;
 
     public Scrubber(ReplicaDirectory directory, Loop loop, ProcedureSteps steps, RepairDependencies dependencies, DirectoryRepair owner)
@@ -136,53 +138,62 @@ internal sealed class Scrubber
         {
             _next = isPaced ? new PartitionOffset(replica.Partition, offset) : _next;
             var check = new SegmentCheck(replica.View, Math.Max(offset, replica.View.LocalLogStartOffset));
-            for (var bytes = 0; !check.IsDone && !replica.HasEnded; bytes = Step(replica, check))
+            for (var failures = 0; !check.IsDone && !replica.HasEnded; )
             {
-                await (isPaced ? PaceAsync(bytes) : _steps.YieldAsync());
+                // A volume on the network can fail for a moment.
+                if (failures > 0)
+                {
+                    await _steps.DelayAsync(PauseUs);
+                }
+
+                await (isPaced ? PaceAsync() : _steps.YieldAsync());
+                failures = TryStep(replica, check, isLastTry: failures == MaxReadFailures - 1) ? 0 : failures + 1;
+                if (check.IsCorrupt)
+                {
+                    _owner.Add(replica);
+                }
             }
 
             offset = Math.Max(offset + 1, check.EndOffset);
         }
     }
 
-    private async Procedure PaceAsync(int bytes)
+    private async Procedure PaceAsync()
     {
         while (_dependencies.GetScrubRate() == 0 || _directory.Health.Demotion != Impairment.None)
         {
             await _steps.DelayAsync(PauseUs);
         }
 
-        await _steps.DelayAsync(Math.Max(bytes, MinChargedBytes) * 1_000_000L / Math.Max(1, _dependencies.GetScrubRate()));
+        await _steps.DelayAsync(Math.Max(_unpacedBytes, MinChargedBytes) * 1_000_000L / Math.Max(1, _dependencies.GetScrubRate()));
         if (_loop.NowUs - _storedUs >= StoreIntervalUs)
         {
             Store();
         }
     }
 
-    private int Step(Replica replica, SegmentCheck check)
+    private bool TryStep(Replica replica, SegmentCheck check, bool isLastTry)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(StepBytes);
-        var bytes = StepBytes;
         try
         {
-            bytes = check.Step(buffer.AsSpan(0, StepBytes));
+            _unpacedBytes = check.Step(buffer.AsSpan(0, StepBytes));
+            return true;
         }
-        catch (IOException e)
+        catch (IOException e) when (isLastTry || e is CorruptLogException or FileNotFoundException)
         {
             // An unreadable sector must not take the directory offline, because every start would read it again.
             check.GiveUp(marksRest: e is not ResourceExhaustedException && replica is { State.ReplicaCount: > 1, Failure: null });
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(buffer);
         }
-
-        if (check.IsCorrupt)
-        {
-            _owner.Add(replica);
-        }
-
-        return bytes;
     }
 
     private void UseFile(Action action, bool isNeeded)

@@ -47,9 +47,8 @@ internal static class MissingRecords
     }
 
     /// <summary>
-    /// Gives up a leader's first missing range if it was deleted or uploaded, or if every follower lacks all of it. A leader
-    /// keeps a corrupt log. Calls <paramref name="onConflict"/>
-    /// if only an operator can resolve the range, because no replica is complete and their gaps differ.
+    /// Gives up a leader's first missing range if it was deleted or uploaded, or if every follower lacks all of it. A leader keeps a
+    /// corrupt log. Calls <paramref name="onConflict"/> if no replica is complete and their gaps differ.
     /// </summary>
     public static void AcceptIfShared(Replica leader, int[] followerIds, Action onConflict)
     {

@@ -68,6 +68,21 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
+        if (
+            request.IsClean
+            && _logEnd > request.RecoveryPoint
+            && _segments is [.., var last]
+            && LastBaseOffset.TryCorrect(last, request.RecoveryPoint)
+        )
+        {
+            _rebuilt.Add($"the last base offset in {last.GetPath(SegmentNames.Data)}");
+            _segments.Remove(last);
+            _scanned.Remove(last);
+            _epochs = _epochs.TruncatedTo(last.BaseOffset);
+            _indexes.Delete(last.BaseOffset);
+            ScanSegment(baseOffsets, baseOffsets.IndexOf(last.BaseOffset), last.Lease, last.ModifiedMs);
+        }
+
         // This precedes the inference, whose marker would outlast the repair.
         ThrowIfRemoteEpochsAreLost(snapshots);
         InferLosses(unrepaired, snapshots);

@@ -47,7 +47,11 @@ public sealed class LogRepair
         }
 
         // A shortened segment must keep its marker, which the swap of a corrupt one replaces.
-        if (!damage.IsMissing && view.Segments[index + 1].MissingBefore is not null)
+        if (
+            !damage.IsMissing
+            && view.Segments[index + 1].MissingBefore?.Markers.Exists(marker => marker.BaseOffset == view.Segments[index].BaseOffset)
+                == true
+        )
         {
             return null;
         }

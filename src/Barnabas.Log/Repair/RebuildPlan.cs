@@ -25,7 +25,13 @@ internal sealed record RebuildPlan(LogView View, long BaseOffset, long EndOffset
 
     /// <summary>Plans to replace a sealed, corrupt segment.</summary>
     public static RebuildPlan ForCorrupt(LogView view, int index) =>
-        new(view, view.Segments[index].BaseOffset, view.GetNextOffset(index), view.Segments[index + 1], view.Segments[index].SizeBytes);
+        new(
+            view,
+            view.Segments[index].BaseOffset,
+            view.Segments[index + 1].FirstExpectedOffset,
+            view.Segments[index + 1],
+            view.Segments[index].SizeBytes
+        );
 
     /// <summary>Plans to restore the first lost segment before <paramref name="next"/> that is not deleted.</summary>
     public static RebuildPlan ForMissing(LogView view, Segment next)

@@ -1,10 +1,7 @@
 using Barnabas.Base.Bytes;
-using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Compaction;
-using Barnabas.Log.Indexes;
 using Barnabas.Log.Producers;
-using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
 using Barnabas.Protocol.Records;
 
@@ -82,7 +79,9 @@ public sealed class SegmentRebuild : IDisposable
     /// <exception cref="IOException">The disk failed or is full.</exception>
     public bool TryFinish()
     {
-        HasMismatch = (_isSparse && !HasOriginalSize) || !TryIndexTransactions(_writer!.WriteBatches());
+        var transactions = new RebuiltTransactions(Plan, _writer!.WriteBatches(), EndOffset, _resetOffset);
+        HasMismatch = (_isSparse && !HasOriginalSize) || !transactions.TryIndex();
+        LostSnapshot = transactions.LostSnapshot;
         if (!HasMismatch)
         {
             // Readers of older views must not load the indexes of the new segment.
@@ -145,70 +144,5 @@ public sealed class SegmentRebuild : IDisposable
         _output.WriteSpan(bytes);
         (NextOffset, _sizeBytes, _isSparse) = (batch.LastOffset + 1, _sizeBytes + bytes.Length, _isSparse || isSparse);
         return _writer.TryAppend(start, aborted: null);
-    }
-
-    // Recovery may have derived the old transaction index from the damaged bytes, so a replay replaces it.
-    private bool TryIndexTransactions(Segment segment)
-    {
-        var snapshots = ProducerReplay.FindSnapshots(segment.Disk.List(segment.Directory));
-        var startOffset = Plan.Earlier.Append(segment).Select(each => each.BaseOffset).LastOrDefault(snapshots.Contains, -1);
-        var earlier = Plan.IsTrimmed ? [] : Array.FindAll(Plan.Earlier, each => each.BaseOffset >= startOffset);
-        var lacksHistory =
-            (startOffset < 0 && Plan.View.HasRemotePrefix)
-            || earlier.Any(each => each.CorruptRanges is not null)
-            || earlier.Concat(Plan.Old).Any(each => each.MissingBefore is not null && each.BaseOffset > startOffset);
-        var retained = Array.FindAll(earlier, each => each.Lease.TryRetain());
-        try
-        {
-            if (lacksHistory || retained.Length < earlier.Length)
-            {
-                return false;
-            }
-
-            var maxSnapshotOffset = Plan.IsTrimmed ? -1 : startOffset;
-            var replayed = ProducerReplay.Load(
-                segment.Disk,
-                [.. earlier, segment],
-                maxSnapshotOffset,
-                EndOffset,
-                _resetOffset,
-                snapshots,
-                Add
-            );
-            LostSnapshot = snapshots.Contains(EndOffset) ? null : ProducerSnapshot.ToBytes(replayed);
-            return LostSnapshot is not null || HasSameTransactions(segment, replayed);
-        }
-        finally
-        {
-            Array.ForEach(retained, each => each.Lease.Release());
-        }
-
-        void Add(Segment owner, AbortedTransaction aborted)
-        {
-            if (owner == segment)
-            {
-                segment.AddAborted(aborted);
-            }
-        }
-    }
-
-    // If the next snapshot was derived from the damaged bytes, so were the later transaction indexes, and only a new copy corrects them.
-    private bool HasSameTransactions(Segment segment, ProducerStates replayed)
-    {
-        var stored = new ProducerStates();
-        var path = SegmentNames.GetPath(segment.Directory, EndOffset, SegmentNames.ProducerSnapshot);
-        if (!ProducerSnapshot.TryLoad(SmallFile.Read(segment.Disk, path), EndOffset, stored))
-        {
-            return true;
-        }
-
-        var starts = stored.Entries.ToDictionary(entry => entry.ProducerId, entry => entry.TransactionFirstOffset);
-        return replayed.Entries.All(entry =>
-            starts.GetValueOrDefault(entry.ProducerId, -1) is var start
-            && (
-                start == entry.TransactionFirstOffset
-                || (start >= 0 && start < Math.Min(Plan.View.LogStartOffset, entry.TransactionFirstOffset))
-            )
-        );
     }
 }

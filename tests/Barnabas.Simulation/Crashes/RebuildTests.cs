@@ -106,6 +106,26 @@ public sealed class RebuildTests
     }
 
     [Fact]
+    public void Invalid_producer_snapshot_makes_the_replay_start_earlier()
+    {
+        Create("/damaged").Close();
+        Files.Flip(25);
+        Files.Flip($"/damaged/t-0/{20:D20}.snapshot", 12);
+        var (log, source) = (Open("/damaged", isClean: true), Create("/source"));
+        Assert.True(TryRepair(log, source));
+        AssertEqual(source, log);
+    }
+
+    [Fact]
+    public void Later_indexes_that_were_derived_across_the_damage_need_a_new_copy()
+    {
+        Create("/damaged").Close();
+        Files.Flip(18);
+        Array.ForEach([".index", ".timeindex", ".snapshot"], suffix => Files.List(suffix).ForEach(_disk.Delete));
+        Assert.False(TryRepair(Open("/damaged", isClean: true), Create("/source")));
+    }
+
+    [Fact]
     public void Segment_is_restored_from_the_log_start_offset_on()
     {
         Create("/damaged").Close();

@@ -31,6 +31,106 @@ public sealed class RepairTests
         Assert.True(cluster.HasWarned(1, $"the records from {offset} to {offset} are corrupt"));
     }
 
+    [Theory, InlineData(0), InlineData(4)]
+    public void Cold_read_does_not_skip_records_after_a_raised_base_offset(int bit)
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(14, at: 7, bit);
+        Assert.Equal(original, cluster.Consume());
+    }
+
+    [Theory, InlineData(0), InlineData(7)]
+    public void Raised_base_offset_of_the_last_batch_is_corrected_at_startup(int laterRecords)
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([3], () =>
+        {
+            cluster.GetFiles(3).Flip(41, at: 7, bit: 1);
+            cluster.Write(laterRecords);
+        });
+        cluster.Write(7);
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Timestamp_lookup_waits_for_a_repair()
+    {
+        var cluster = new DamagedCluster(replicas: 2);
+        cluster[2].Stop(isClean: true);
+        cluster.GetFiles(1).Flip(0);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(0);
+        var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = "t", Partitions = [new() { Timestamp = 0 }] }] };
+        Assert.Equal(
+            ErrorCode.KafkaStorageError,
+            cluster.World.Call<ListOffsetsResponse>(cluster[1], request)!.Topics[0].Partitions[0].ErrorCode
+        );
+    }
+
+    [Fact]
+    public void One_failed_read_marks_nothing()
+    {
+        var (cluster, failures) = (new DamagedCluster(), 1);
+        cluster.WhileStopped([3], () =>
+            cluster[3].Disk.OnUncachedRead = _ =>
+                failures = failures > 0 && failures-- > 0 ? throw new IOException("Input/output error") : 0
+        );
+        cluster.World.RunFor(30_000);
+        Assert.Equal((0, false), (failures, cluster.HasWarned(3, "damaged")));
+    }
+
+    [Fact]
+    public void Corrupt_segments_before_missing_ones_are_repaired()
+    {
+        var cluster = new DamagedCluster(replicas: 2);
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.WhileStopped([1, 2], () =>
+        {
+            cluster.GetFiles(1).Flip(10, RecordBatchHeader.MagicAt, bit: 5);
+            cluster.GetFiles(1).Delete(15);
+            cluster.GetFiles(2).Flip(25, RecordBatchHeader.MagicAt, bit: 5);
+            cluster.GetFiles(2).Delete(30);
+        });
+        cluster.AssertRepaired(original);
+    }
+
+    [Theory, InlineData(1UL), InlineData(2UL), InlineData(3UL)]
+    public void Two_corrupt_compacted_replicas_copy_one_after_the_other(ulong seed)
+    {
+        var cluster = new DamagedCluster(seed, policy: "compact", settings: ("log.cleaner.enable", "false"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(12);
+        cluster.GetFiles(2).Flip(32);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.World.RunFor(30_000, () => cluster.Partition.Isr.Length < 2);
+        Assert.Equal(3, cluster.Partition.Isr.Length);
+        cluster.AssertRepaired(original);
+    }
+
+    [Theory, InlineData(1), InlineData(2), InlineData(3), InlineData(0)]
+    public void Copy_continues_after_a_crash_or_a_pause_of_healing(int victim)
+    {
+        foreach (var delayMs in (int[])[0, 205, 410])
+        {
+            var cluster = new DamagedCluster(policy: "compact", settings: ("log.cleaner.enable", "false"));
+            var original = cluster.GetFiles(1).Bytes;
+            cluster.GetFiles(1).Flip(12);
+            cluster[1].Disk.EvictAll();
+            cluster.Fetch(12);
+            cluster.World.Require(() => cluster.HasWarned(1, "copies the whole log"), "the copy is requested");
+            cluster.World.RunFor(delayMs);
+            SetHealing(cluster, victim != 0);
+            cluster.World.Hosts.ElementAtOrDefault(victim - 1)?.Stop(isClean: false);
+            cluster.World.RunFor(15_000);
+            cluster.World.OpenAll();
+            SetHealing(cluster, true);
+            cluster.AssertRepaired(original);
+        }
+    }
+
     [Theory, InlineData(12), InlineData(40), ConfigKey(ScrubRate)]
     public void Scrubber_repairs_a_follower_in_the_ISR_and_rewrites_only_that_segment(int offset)
     {
@@ -77,7 +177,7 @@ public sealed class RepairTests
         var cluster = new DamagedCluster();
         var (original, path) = (cluster.GetFiles(1).Bytes, cluster.GetFiles(3).Paths[2]);
         cluster.WhileStopped([3], () => { });
-        var failures = 1;
+        var failures = 6;
         cluster[3].Disk.OnUncachedRead = read => _ = read == path && failures-- > 0 ? throw new IOException("Input/output error") : 0;
         cluster.World.Require(() => cluster.HasWarned(3, "t-0 is repaired"), "the segment is replaced");
         cluster.AssertRepaired(original);
@@ -144,7 +244,7 @@ public sealed class RepairTests
         Assert.Same(before, cluster.Partition);
         Assert.Equal((3, ErrorCode.CorruptMessage, ErrorCode.None), (before.Isr.Length, cluster.Fetch(12).Error, cluster.Fetch(13).Error));
         Assert.All([1, 2, 3], id => Assert.Equal(damaged, cluster.GetFiles(id).Bytes));
-        Assert.All([1, 2, 3], id => Assert.True(cluster.HasWarned(id, "12 to 12 are corrupt. To repair it, start all replicas")));
+        Assert.All([1, 2, 3], id => Assert.True(cluster.HasWarned(id, "12 to 12 are corrupt. To repair it, follow")));
         var condition = Assert.Single(cluster[2].Node!.Broker.Conditions.Describe().Conditions, each => each.Topic == "t");
         Assert.Equal((-1, "none, because no reachable replica was intact"), (condition.EndedMs, condition.Action));
         cluster.Write(1);
@@ -237,7 +337,7 @@ public sealed class RepairTests
         cluster.GetFiles(1).Flip(12);
         Assert.Equal(original, cluster.Consume());
         cluster.World.RunFor(20_000, () => cluster.Partition.Isr.Length < 2);
-        Assert.True(cluster.Partition.Isr.Length == 2 && cluster.HasWarned(1, "the ISR must spare this one"));
+        Assert.True(cluster.Partition.Isr.Length == 2 && cluster.HasWarned(1, "cannot be repaired yet"));
         cluster.World.OpenAll();
         cluster.AssertRepaired(original);
     }
@@ -325,6 +425,26 @@ public sealed class RepairTests
             () => files.Delete(offset),
         ];
         kinds.ElementAtOrDefault(random.Next(12))?.Invoke();
+    }
+
+    private static void SetHealing(DamagedCluster cluster, bool isEnabled)
+    {
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = "barnabas.healing.enable", Value = $"{isEnabled}" }],
+                },
+            ],
+        };
+        cluster.World.Retry(
+            () => cluster.World.Call<IncrementalAlterConfigsResponse>(cluster[2], request)?.Responses[0].ErrorCode == ErrorCode.None,
+            "the change"
+        );
     }
 
     private static bool TryElectPreferred(DamagedCluster cluster) =>

@@ -21,7 +21,9 @@ internal sealed class Demotions
 
     private readonly Dictionary<int, Report> _reports = [];
     private readonly BrokenLinks _links = new();
-    private readonly Dictionary<int, HashSet<(Uuid TopicId, int Index)>> _damaged = [];
+
+    // Each value is the size that an ISR must keep if the replica leaves it for a new copy, or 0 if it stays.
+    private readonly Dictionary<int, Dictionary<(Uuid TopicId, int Index), int>> _damaged = [];
 
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear()
@@ -40,7 +42,8 @@ internal sealed class Demotions
         }
 
         _links.Add(image, heartbeat.BrokerId, heartbeat.LostFollowers, IsDiskStalling);
-        _damaged[heartbeat.BrokerId] = [.. heartbeat.DamagedReplicas.Select(replica => (replica.TopicId, replica.PartitionIndex))];
+        var damaged = _damaged[heartbeat.BrokerId] = [];
+        heartbeat.DamagedReplicas.ForEach(replica => damaged[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
         _reports.Remove(heartbeat.BrokerId, out var earlier);
         if (heartbeat.ImpairedLogDirs.Count == 0)
         {
@@ -91,7 +94,7 @@ internal sealed class Demotions
 
                 var successor = FindSuccessor(image, election, topic, i, brokerId);
                 var leader = partition.Leader == brokerId && successor >= 0 ? successor : partition.Leader;
-                var leaves = leader != brokerId && IsSpare(image, election, topic, partition, partition.Isr, brokerId);
+                var leaves = leader != brokerId && IsSpare(image, election, topic, i, partition.Isr, brokerId);
                 if (leader != partition.Leader && !hasResigned)
                 {
                     isComplete = false;
@@ -112,23 +115,24 @@ internal sealed class Demotions
         IsImpaired(image, topic, index, brokerId) || IsDamaged(topic, index, brokerId);
 
     /// <summary>Returns whether a replica should stay outside an ISR, which has enough healthy members without it.</summary>
-    public bool IsSpare(
-        MetadataImage image,
-        LeaderElection election,
-        TopicImage topic,
-        PartitionImage partition,
-        ImmutableArray<int> isr,
-        int brokerId
-    ) =>
-        FindCause(image, topic, partition, brokerId) != Impairment.None
-        && FindHealthy(image, election, topic, partition, isr).Length
-            >= ReplicaState.GetSafeIsrSize(election.GetMinIsr(topic.Name, _reports[brokerId].MinInsyncReplicas));
+    public bool IsSpare(MetadataImage image, LeaderElection election, TopicImage topic, int index, ImmutableArray<int> isr, int brokerId)
+    {
+        var partition = topic.Partitions[index];
+        if (_damaged.GetValueOrDefault(brokerId)?.GetValueOrDefault((topic.Id, index)) is > 0 and var minIsr)
+        {
+            return isr.Count(id => id != brokerId) >= minIsr;
+        }
+
+        return FindCause(image, topic, partition, brokerId) != Impairment.None
+            && FindHealthy(image, election, topic, partition, isr).Length
+                >= ReplicaState.GetSafeIsrSize(election.GetMinIsr(topic.Name, _reports[brokerId].MinInsyncReplicas));
+    }
 
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
         _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;
 
     private bool IsDamaged(TopicImage topic, int index, int brokerId) =>
-        _damaged.TryGetValue(brokerId, out var replicas) && replicas.Contains((topic.Id, index));
+        _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
 
     // A damaged replica serves more than an impaired one, but no more than another damaged one.
     private int FindSuccessor(MetadataImage image, LeaderElection election, TopicImage topic, int index, int brokerId)

@@ -66,7 +66,10 @@ public static class IsrChanges
         var before = topic!.Partitions[proposal.PartitionIndex];
 
         // Other joining replicas do not count, because a rejection would keep them out too.
-        if (isr.Except(before.Isr).Any(id => demotions.IsSpare(image, election, topic, before, [.. isr.Intersect(before.Isr)], id)))
+        if (
+            isr.Except(before.Isr)
+                .Any(id => demotions.IsSpare(image, election, topic, proposal.PartitionIndex, [.. isr.Intersect(before.Isr)], id))
+        )
         {
             return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.IneligibleReplica };
         }
