@@ -24,6 +24,10 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
 
     private static readonly RateLimiter Throttle = new(PerSecond: 2048, MaxBurstUs: 60_000_000, MaxDebtUs: 600_000_000);
 
+    // A throttle only delays a runaway client. The upper half of each throttled range is therefore reserved for the clients that have added
+    // less than about 128 KB in a day.
+    private static readonly RateLimiter Reserve = new(PerSecond: 1.5, MaxBurstUs: 86_400_000_000, MaxDebtUs: 3_600_000_000);
+
     private Account?[]? _accounts;
     private ClientIdentity? _lastRejected;
     private long _usedBytes,
@@ -73,13 +77,16 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
 
         var account = GetAccount(client);
         var paidUntilUs = Volatile.Read(ref account.PaidUntilUs);
+        var reserveUs = Volatile.Read(ref account.ReservePaidUntilUs);
+        var reservedBytes = RateLimiter.GetWaitUs(reserveUs, nowUs) == 0 ? 0 : BudgetBytes / 16;
         if (
-            Fits(bytes, isNew ? ThrottledNewEighths : ThrottledGrowthEighths)
+            Fits(bytes + reservedBytes, isNew ? ThrottledNewEighths : ThrottledGrowthEighths)
             && !(isNew && IsLowOnMemory())
             && RateLimiter.GetWaitUs(paidUntilUs, nowUs) == 0
         )
         {
             Volatile.Write(ref account.PaidUntilUs, Throttle.Charge(paidUntilUs, bytes, nowUs));
+            Volatile.Write(ref account.ReservePaidUntilUs, Reserve.Charge(reserveUs, bytes, nowUs));
             return true;
         }
 
@@ -136,6 +143,7 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
     private sealed class Account
     {
         internal long PaidUntilUs = RateLimiter.InitialState;
+        internal long ReservePaidUntilUs = RateLimiter.InitialState;
         internal long Rejections;
         internal volatile ClientIdentity? Client;
     }

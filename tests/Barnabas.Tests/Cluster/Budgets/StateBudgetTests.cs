@@ -29,6 +29,23 @@ public sealed class StateBudgetTests
         Assert.False(_budget.Admit(1024, isNew, Identify("payments"), 10 * Second));
     }
 
+    [Theory, InlineData(true, 8), InlineData(false, 11)]
+    public void Client_that_leaks_for_a_day_does_not_lock_out_the_others(bool isNew, int eighths)
+    {
+        const long Day = 86_400 * Second;
+        _budget.Add(Max / 8 * eighths);
+        for (var nowUs = 0L; nowUs < Day; nowUs += Second)
+        {
+            _budget.Add(_budget.Admit(1024, isNew, Identify("runaway"), nowUs) ? 1024 : 0);
+        }
+
+        for (var i = 0; i < 100; i++)
+        {
+            Assert.True(_budget.Admit(1024, isNew, Identify("orders"), Day));
+            _budget.Add(1024);
+        }
+    }
+
     [Fact]
     public void Low_memory_rejects_only_new_state()
     {
