@@ -41,8 +41,9 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
             return default;
         }
 
+        // Only the record has all previous assignments, because members leave, and an interrupted rebalance clears theirs.
         var growth = StateSize.GetGrowth(
-            group.Members.Sum(member => member.Assignment.LongLength),
+            group.Recorded?.Members.Sum(member => member.Assignment.LongLength) ?? 0,
             request.Assignments.Sum(each => each.Assignment.LongLength),
             (long)group.MemberCount * StateSize.GuaranteedBytes
         );

@@ -148,21 +148,19 @@ public sealed class ClientStateTests : IAsyncDisposable
         await StartAsync("group.initial.rebalance.delay.ms=0");
         Assert.Equal(Rejected, Join("g", version: 3, metadataBytes: 100_000).ErrorCode);
         var joined = Join("g", version: 3);
-        ErrorCode Sync(int bytes) =>
-            _client
-                .Call<SyncGroupResponse>(
-                    new SyncGroupRequest
-                    {
-                        GroupId = "g",
-                        MemberId = joined.MemberId,
-                        GenerationId = joined.GenerationId,
-                        Assignments = [new() { MemberId = joined.MemberId, Assignment = new byte[bytes] }],
-                    },
-                    3
-                )
-                .ErrorCode;
-        Assert.Equal(ErrorCode.CoordinatorNotAvailable, Sync(100_000));
-        Assert.Equal(ErrorCode.None, Sync(100));
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, Sync(joined, 100_000));
+        Assert.Equal(ErrorCode.None, Sync(joined, 100));
+    }
+
+    [Fact]
+    public async Task Interrupted_rebalance_completes_at_the_limit_with_an_assignment_of_the_same_size()
+    {
+        await StartAsync("group.initial.rebalance.delay.ms=0");
+        var joined = Join("g", version: 3);
+        Assert.Equal(ErrorCode.None, Sync(joined, 10_000));
+        Flood(ClientStateKind.Members, i => Heartbeat("flood", $"m{i}").ErrorCode, eighths: 12);
+        Assert.Equal(ErrorCode.None, Join("g", version: 3, metadataBytes: 1, joined.MemberId).ErrorCode);
+        Assert.Equal(ErrorCode.None, Sync(Join("g", version: 3, metadataBytes: 2, joined.MemberId), 10_000));
     }
 
     [Fact]
@@ -510,11 +508,26 @@ public sealed class ClientStateTests : IAsyncDisposable
             .Partitions[0]
             .ErrorCode;
 
-    private JoinGroupResponse Join(string group, short version = 5, int metadataBytes = 0) =>
+    private ErrorCode Sync(JoinGroupResponse joined, int bytes) =>
+        _client
+            .Call<SyncGroupResponse>(
+                new SyncGroupRequest
+                {
+                    GroupId = "g",
+                    MemberId = joined.MemberId,
+                    GenerationId = joined.GenerationId,
+                    Assignments = [new() { MemberId = joined.MemberId, Assignment = new byte[bytes] }],
+                },
+                3
+            )
+            .ErrorCode;
+
+    private JoinGroupResponse Join(string group, short version = 5, int metadataBytes = 0, string member = "") =>
         _client.Call<JoinGroupResponse>(
             new JoinGroupRequest
             {
                 GroupId = group,
+                MemberId = member,
                 SessionTimeoutMs = 600_000,
                 RebalanceTimeoutMs = 600_000,
                 ProtocolType = "connect",
