@@ -34,7 +34,7 @@ public sealed class CoordinatorMeter
     {
         (_loop, _stored, _members, _measure) = (loop, stored, members, measure);
         _timer = new LoopTimer(loop, Measure);
-        CountPartitions(local: 1, loaded: 0);
+        _stored.CountPartitions(local: 1, loaded: 0);
     }
 
     /// <summary>Returns whether a request may add to the state, and charges it if so.</summary>
@@ -76,7 +76,7 @@ public sealed class CoordinatorMeter
     internal void OnLoaded()
     {
         _isLoaded = true;
-        CountPartitions(local: 0, loaded: 1);
+        _stored.CountPartitions(local: 0, loaded: 1);
         Measure();
     }
 
@@ -88,7 +88,7 @@ public sealed class CoordinatorMeter
             (_isLoaded, _isScheduled) = (false, false);
             _timer.Cancel();
             Charge(default);
-            CountPartitions(local: 0, loaded: -1);
+            _stored.CountPartitions(local: 0, loaded: -1);
         }
     }
 
@@ -98,7 +98,7 @@ public sealed class CoordinatorMeter
         if (!_isRemoved)
         {
             _isRemoved = true;
-            CountPartitions(local: -1, loaded: 0);
+            _stored.CountPartitions(local: -1, loaded: 0);
         }
     }
 
@@ -118,11 +118,5 @@ public sealed class CoordinatorMeter
             _members?.Add(size.MemberBytes - _charged.MemberBytes);
             _charged = size;
         }
-    }
-
-    private void CountPartitions(int local, int loaded)
-    {
-        _stored.CountPartitions(local, loaded);
-        _members?.CountPartitions(local, loaded);
     }
 }

@@ -29,7 +29,7 @@ public enum ClientStateKind
 /// <param name="Kind">The kind of state.</param>
 /// <param name="UsedBytes">The estimated memory of that state.</param>
 /// <param name="BudgetBytes">
-/// The usage above which new state is throttled. For a coordinator's state, it is 0 while the broker coordinates nothing.
+/// The usage above which new state is throttled. For a coordinator's stored state, it is 0 while the broker coordinates nothing.
 /// </param>
 /// <param name="Rejections">The number of rejections since startup.</param>
 /// <param name="LastRejected">The client of the latest rejection, or null.</param>

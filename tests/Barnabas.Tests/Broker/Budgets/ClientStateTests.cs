@@ -351,6 +351,9 @@ public sealed class ClientStateTests : IAsyncDisposable
             GetStatus(ClientStateKind.Groups).BudgetBytes == whole / 2 && GetStatus(ClientStateKind.Groups, other).BudgetBytes == whole / 2
         );
 
+        // All members of a group are in one partition, so a fraction of their budget would limit the size of a group.
+        Assert.Equal(whole / 4, GetStatus(ClientStateKind.Members).BudgetBytes);
+
         var names = Enumerable.Range(0, 2000).Select(i => $"g{i}").ToLookup(name => CoordinatorPartition.GetPartition(name, 2));
         Flood(ClientStateKind.Groups, i => Commit(names[0].ElementAt(i)));
         var firstBytes = GetStatus(ClientStateKind.Groups).UsedBytes;
