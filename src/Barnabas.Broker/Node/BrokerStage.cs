@@ -318,7 +318,7 @@ internal sealed class BrokerStage
         _metadata.Driver.Loop.Post(
             new ActionTask(() =>
             {
-                Logs.Load(publisher.Image, done);
+                Logs.Load(publisher.Image, Budgets.Producers.OnLogsLoaded + done);
                 publisher.SubscribeToChanges(Logs);
                 publisher.SubscribeToChanges(_reports);
                 publisher.SubscribeToChanges(_metadata.Lifecycle);

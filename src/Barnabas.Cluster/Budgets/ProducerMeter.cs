@@ -48,6 +48,12 @@ public sealed class ProducerMeter
     /// <summary>Starts the periodic counts, which notice the producers of followers.</summary>
     public void Start() => RequestCount();
 
+    /// <summary>
+    /// Raises the limits by the excess of the state that was loaded at startup, for as long as it lasts. That state may predate the budget,
+    /// and cannot be evicted until its idle time was observed. It would otherwise lock out every new producer.
+    /// </summary>
+    public void OnLogsLoaded() => _loop.Post(new ActionTask(() => Count(maxExtraBytes: long.MaxValue)));
+
     /// <summary>Ends the counts and the evictions.</summary>
     public void Stop() =>
         _loop.Post(
@@ -85,7 +91,9 @@ public sealed class ProducerMeter
         }
     }
 
-    private void Count()
+    private void Count() => Count(Budget.ExtraBytes);
+
+    private void Count(long maxExtraBytes)
     {
         if (_isStopped)
         {
@@ -97,12 +105,14 @@ public sealed class ProducerMeter
         var admittedBytes = Interlocked.Exchange(ref _admittedBytes, 0);
         var replicas = _replicas.Snapshot();
         var bytes = replicas.Sum(replica => (long)replica.Log.ProducerCount) * EntryBytes;
+        var excessBytes = bytes - (Budget.BudgetBytes / 8 * 7);
+        Budget.ExtraBytes = Math.Clamp(excessBytes, 0, maxExtraBytes);
         Budget.Add(bytes - _countedBytes - admittedBytes);
         _countedBytes = bytes;
 
         // Idle time is observed from a quarter of the budget on, so that it is usually known by the time that it is needed.
         var sweepIntervalMs = Math.Clamp(_minIdleMs / 4, 1, MaxSweepIntervalMs);
-        var evicts = !Budget.HasCapacity(Budget.BudgetBytes / 8, isNew: true);
+        var evicts = excessBytes > 0;
         var sweeps = evicts || bytes > Budget.BudgetBytes / 4;
         if (sweeps && _loop.NowUs >= _nextSweepUs)
         {

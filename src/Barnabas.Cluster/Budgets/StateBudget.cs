@@ -31,6 +31,7 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
     private Account?[]? _accounts;
     private ClientIdentity? _lastRejected;
     private long _usedBytes,
+        _extraBytes,
         _rejections,
         _lastRejectionUs,
         _nextReportUs = long.MinValue;
@@ -54,6 +55,13 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
         Volatile.Read(ref _partitions) is var partitions and > 0
             ? maxBytes * Math.Min(Volatile.Read(ref _loadedPartitions), partitions) / partitions
             : maxBytes;
+
+    /// <summary>The amount by which all limits are raised.</summary>
+    internal long ExtraBytes
+    {
+        get => Volatile.Read(ref _extraBytes);
+        set => Volatile.Write(ref _extraBytes, value);
+    }
 
     /// <summary>Adds to the usage, or subtracts from it.</summary>
     public void Add(long bytes) => Interlocked.Add(ref _usedBytes, bytes);
@@ -117,7 +125,7 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
         Interlocked.Add(ref _loadedPartitions, loaded);
     }
 
-    private bool Fits(long bytes, int eighths) => UsedBytes + bytes <= BudgetBytes / 8 * eighths;
+    private bool Fits(long bytes, int eighths) => UsedBytes + bytes <= (BudgetBytes / 8 * eighths) + ExtraBytes;
 
     private Account GetAccount(ClientIdentity client)
     {

@@ -274,6 +274,19 @@ public sealed class ClientStateTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Broker_that_starts_above_its_budget_for_producers_admits_new_ones_but_no_flood()
+    {
+        await StartAsync($"{Percent}=100");
+        Assert.All(Enumerable.Range(1_000_000, 600), id => Assert.Equal(ErrorCode.None, Produce(id, 0).ErrorCode));
+        await RestartAsync($"{Percent}=1");
+        Polling.Until(() => GetStatus(ClientStateKind.ProducerIds).UsedBytes == 600 * ProducerMeter.EntryBytes);
+        var producer = Init(null);
+        Assert.Equal(ErrorCode.None, producer.ErrorCode);
+        Assert.Equal(ErrorCode.None, Produce(producer.ProducerId, 0).ErrorCode);
+        Assert.Contains(Enumerable.Range(2_000_000, 300), id => Produce(id, 0).ErrorCode == ErrorCode.NotEnoughReplicas);
+    }
+
+    [Fact]
     public async Task Fetch_beyond_the_budget_is_served_without_a_session()
     {
         await StartAsync();
