@@ -28,7 +28,7 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
         Config = config;
         Loop = loop;
         _timeouts = new LoopTimer(loop, AbortTimedOut);
-        _expiry = new LoopTimer(loop, () => Submit(new ExpireTransactionalIdsOperation(this)));
+        _expiry = new LoopTimer(loop, ExpireIds);
     }
 
     internal TransactionConfig Config { get; }
@@ -188,6 +188,10 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
     internal void ScheduleExpiry() => _expiry.Set(Config.ExpirationCheckIntervalMs);
 
     private void Submit(Operation<TransactionCoordinator, TransactionRecord> operation) => Dependencies.Submit(operation);
+
+    // Some applications, such as Flink, use a new ID for each transaction. They would stop if their old IDs filled the budget.
+    private void ExpireIds() =>
+        Submit(new ExpireTransactionalIdsOperation(this, Dependencies.IsBudgetNearlyUsed() ? All.Count - (All.Count / 4) : int.MaxValue));
 
     private void AbortTimedOut()
     {

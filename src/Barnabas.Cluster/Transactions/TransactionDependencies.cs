@@ -23,6 +23,9 @@ public sealed record TransactionDependencies
     /// <summary>Sends markers to the partition leaders. The callback runs once, on any thread.</summary>
     public required Action<MarkerRequest, Action<MarkerResult>> WriteMarkers { get; init; }
 
+    /// <summary>Returns whether the transactional IDs have nearly used their budget.</summary>
+    public Func<bool> IsBudgetNearlyUsed { get; init; } = static () => false;
+
     /// <summary>Reports a message to the operator.</summary>
     public required Action<string> Report { get; init; }
 }

@@ -175,6 +175,23 @@ public sealed class ClientStateTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Oldest_transactional_ids_expire_early_at_the_limit()
+    {
+        await StartAsync("transactional.id.expiration.ms=70000", "transaction.remove.expired.transaction.cleanup.interval.ms=4000");
+        LoadCoordinator(1, ClientStateKind.TransactionalIds);
+        var ids = new List<long>();
+        var count = Flood(ClientStateKind.TransactionalIds, i =>
+        {
+            var producer = Init($"t{i}");
+            ids.Add(producer.ProducerId);
+            return producer.ErrorCode;
+        });
+        Polling.Until(() => Init("new").ErrorCode == ErrorCode.None);
+        Assert.Equal(ids[count - 1], Init($"t{count - 1}").ProducerId);
+        Assert.NotEqual(ids[0], Init("t0").ProducerId);
+    }
+
+    [Fact]
     public async Task Large_transaction_is_rejected_at_the_limit_and_a_small_one_is_not()
     {
         await StartAsync();
