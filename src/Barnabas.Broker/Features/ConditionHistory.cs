@@ -34,6 +34,7 @@ internal sealed class ConditionHistory(int nodeId, IClock clock, Action<List<Con
             var nowMs = clock.WallMs;
             var entry = Observe(condition, nowMs);
             entry?.IsListed = false;
+            entry?.AwaitsSource = true;
             entry?.HeldUntilMs = nowMs + holdMs;
         }
     }
@@ -49,7 +50,12 @@ internal sealed class ConditionHistory(int nodeId, IClock clock, Action<List<Con
             var keys = current.Select(condition => (condition.Kind, condition.Subject)).ToHashSet();
             foreach (var (kind, entries) in _entries)
             {
-                entries.ForEach(entry => entry.IsListed &= keys.Contains((kind, entry.Condition.Subject)));
+                foreach (var entry in entries)
+                {
+                    entry.IsListed = (entry.IsListed || entry.AwaitsSource) && keys.Contains((kind, entry.Condition.Subject));
+                    entry.AwaitsSource &= nowMs < entry.HeldUntilMs;
+                }
+
                 entries.RemoveAll(entry => !entry.IsCurrent(nowMs) && nowMs - entry.LastSeenMs > RetentionMs);
             }
 
@@ -154,6 +160,9 @@ internal sealed class ConditionHistory(int nodeId, IClock clock, Action<List<Con
         public int Count { get; set; }
 
         public bool IsListed { get; set; }
+
+        /// <summary>Whether the sources have not been read since the hold of an event ended, so that one may continue it.</summary>
+        public bool AwaitsSource { get; set; }
 
         public bool IsCurrent(long nowMs) => IsListed || (nowMs >= LastSeenMs && nowMs < HeldUntilMs);
     }

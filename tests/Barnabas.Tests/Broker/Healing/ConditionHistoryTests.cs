@@ -47,6 +47,16 @@ public sealed class ConditionHistoryTests : IClock
     }
 
     [Fact]
+    public void Event_that_its_source_lists_at_the_next_refresh_is_one_occurrence()
+    {
+        _history.Record(Create("a"), holdMs: 100);
+        _history.Refresh();
+        _current.Add(Create("a"));
+        WallMs = 6000;
+        Assert.Equal((1000, -1, 1, "is", "repair"), DescribeOnly());
+    }
+
+    [Fact]
     public void Report_is_bounded_and_names_the_kinds_that_it_truncates()
     {
         _history.Record(Create("ended"));
