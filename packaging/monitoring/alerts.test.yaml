@@ -593,3 +593,19 @@ tests:
             exp_annotations:
               summary: node-1 reports disk_slow for /d.
               description: "Action taken: moved. Left to do: check."
+  - interval: 1m
+    input_series:
+      - series: barnabas_last_condition_end_timestamp_seconds{namespace="a",cluster="bad",instance="node-0",kind="replica_damaged"}
+        values: 0 0 90+0x38
+      - series: barnabas_last_condition_end_timestamp_seconds{namespace="a",cluster="good",instance="node-0",kind="peer_lost"}
+        values: 0 0 90+0x38
+    alert_rule_test:
+      - { alertname: BarnabasCorruptionRepaired, eval_time: 1m, exp_alerts: [] }
+      - alertname: BarnabasCorruptionRepaired
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, instance: node-0, kind: replica_damaged }
+            exp_annotations:
+              summary: node-0 had a corrupt or incomplete log.
+              description: Run barnabas doctor, which names the log, and check the disk.
+      - { alertname: BarnabasCorruptionRepaired, eval_time: 17m, exp_alerts: [] }

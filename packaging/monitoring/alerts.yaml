@@ -61,6 +61,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}{{ with $labels.subject }} for {{ . }}{{ end }}."
           description: "Action taken: {{ $labels.action }}. Left to do: {{ $labels.remedy }}."
+      - alert: BarnabasCorruptionRepaired
+        expr: >-
+          time() - max by (namespace, cluster, instance, kind)
+          (barnabas_last_condition_end_timestamp_seconds{kind=~"replica_damaged|metadata_damaged"} > 0) < 900
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} had a corrupt or incomplete log."
+          description: Run barnabas doctor, which names the log, and check the disk.
       - alert: BarnabasUncleanLeaderElection
         expr: time() - max by (namespace, cluster) (max_over_time(barnabas_last_unclean_election_timestamp_seconds[15m]) > 0) < 900
         labels: { severity: critical }

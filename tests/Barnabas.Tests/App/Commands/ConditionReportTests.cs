@@ -43,6 +43,8 @@ public sealed class ConditionReportTests
         var after = await DiagnoseUntilAsync(cluster.Brokers, result => result.Code == 0);
         Assert.StartsWith($"note: log directory {path} of broker 2 was down to its reserve", after.Output);
         Assert.Equal(0, (await cluster.ScrapeAsync("barnabas_condition")).Sum(each => each.Value));
+        var ended = await cluster.ScrapeAsync("barnabas_last_condition_end_timestamp_seconds");
+        Assert.Contains(ended, each => each is { Labels: "{kind=\"disk_low_space\"}", Value: > 0 });
         await using var console = new SeparateConsole(cluster.Brokers);
         Assert.Contains("The cluster is healthy", (await console.Browser.GetUntilAsync("", "was down to its reserve")).Text);
     }
