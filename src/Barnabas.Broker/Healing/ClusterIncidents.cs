@@ -72,7 +72,7 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
         };
     }
 
-    // A broker that leads nothing is also fenced directly when it shuts down cleanly.
+    // A controller of Kafka or version 0.2.0 records no controlled shutdown for a broker that leads nothing, so that one counts as lost.
     private void UpdateLost(MetadataImage before, MetadataImage after)
     {
         var lost = after

@@ -143,21 +143,19 @@ public static class BrokerHeartbeats
             };
         }
 
-        return request.WantShutDown && !request.WantFence && HasSuccessors(stateMachine.Image, broker.Id)
+        // A broker that leads nothing is fenced immediately. The flag lets the other brokers distinguish that from a failure.
+        var image = stateMachine.Image;
+        return request.WantShutDown && !request.WantFence && image.Brokers.Values.Any(other => other.IsActive && other.Id != broker.Id)
             ? broker with
             {
                 IsInControlledShutdown = true,
+                IsFenced = !image.Topics.All.Any(topic => topic.Partitions.Any(partition => partition.Leader == broker.Id)),
             }
             : broker with
             {
                 IsFenced = request.WantFence || request.WantShutDown,
             };
     }
-
-    // Whether the broker leads a partition and another active broker exists.
-    private static bool HasSuccessors(MetadataImage image, int id) =>
-        image.Brokers.Values.Any(other => other.IsActive && other.Id != id)
-        && image.Topics.All.Any(topic => topic.Partitions.Any(partition => partition.Leader == id));
 
     private static void AddState(BrokerImage before, BrokerImage after, Decision<MetadataRecord> decision)
     {

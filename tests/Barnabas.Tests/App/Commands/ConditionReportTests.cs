@@ -81,6 +81,15 @@ public sealed class ConditionReportTests
     }
 
     [Fact]
+    public async Task Clean_restart_of_a_broker_that_leads_nothing_leaves_no_note()
+    {
+        await using var cluster = await MonitoredCluster.StartAsync();
+        await cluster.Nodes[2].Stop();
+        await cluster.Nodes[2].Start();
+        Assert.Equal("no problems found", (await DiagnoseUntilAsync(cluster.Brokers, result => result.Code == 0)).Output.Trim());
+    }
+
+    [Fact]
     public async Task Damaged_replica_is_reported_and_keeps_the_last_intact_one_from_stopping()
     {
         await using var cluster = await MonitoredCluster.StartAsync();
