@@ -22,6 +22,9 @@ public sealed record TestCertificateOptions
     /// <summary>How long the certificate is valid from now.</summary>
     public TimeSpan Validity { get; init; } = TimeSpan.FromDays(60);
 
+    /// <summary>How long the certificate has been valid, or null for as long as its CA.</summary>
+    public TimeSpan? Age { get; init; }
+
     /// <summary>Whether the key is RSA instead of ECDSA.</summary>
     public bool IsRsa { get; init; }
 
@@ -90,7 +93,7 @@ public sealed class TestCertificateAuthority
             request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension([], [options.IssuerUrl.ToString()]));
         }
 
-        var certificate = Sign(request, options.Validity);
+        var certificate = Sign(request, options.Validity, options.Age);
         return key is RSA rsaKey ? certificate.CopyWithPrivateKey(rsaKey) : certificate.CopyWithPrivateKey((ECDsa)key);
     }
 
@@ -105,11 +108,11 @@ public sealed class TestCertificateAuthority
     public static AsymmetricAlgorithm GetPrivateKey(X509Certificate2 certificate) =>
         (AsymmetricAlgorithm?)certificate.GetRSAPrivateKey() ?? certificate.GetECDsaPrivateKey()!;
 
-    private X509Certificate2 Sign(CertificateRequest request, TimeSpan validity) =>
+    private X509Certificate2 Sign(CertificateRequest request, TimeSpan validity, TimeSpan? age = null) =>
         request.Create(
             _certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(_certificate.GetECDsaPrivateKey()!),
-            Start,
+            DateTimeOffset.UtcNow - age ?? Start,
             DateTimeOffset.UtcNow + validity,
             BitConverter.GetBytes(Interlocked.Increment(ref _serial)).Reverse().ToArray()
         );

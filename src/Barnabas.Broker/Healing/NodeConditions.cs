@@ -13,9 +13,9 @@ internal sealed class NodeConditions(BrokerContext broker, TlsManager? tls, Cond
 {
     private const long RejectionHoldMs = 30_000;
 
-    // These are the thresholds of the alert rules.
-    private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14),
-        CriticalPeriod = TimeSpan.FromDays(2);
+    // For a long-lived certificate, these result in the thresholds of the alert rules: 14 days and 2 days.
+    private const int CriticalDivisor = 7;
+    private static readonly TimeSpan MaxWarningPeriod = TimeSpan.FromDays(14);
 
     private int Id => broker.Config.NodeId;
 
@@ -60,14 +60,20 @@ internal sealed class NodeConditions(BrokerContext broker, TlsManager? tls, Cond
     public override void ListConditions(List<Condition> conditions)
     {
         var now = DateTimeOffset.FromUnixTimeMilliseconds(broker.Clock.WallMs);
-        foreach (var (use, expiry) in tls?.GetExpiries().Where(each => each.Expiry - now < WarningPeriod) ?? [])
+        var expiring =
+            from each in tls?.ListValidities() ?? []
+            let period = GetWarningPeriod(each.Expiry - each.Start)
+            where each.Expiry - now < period
+            orderby each.Expiry
+            select (each.Use, each.Expiry, IsCritical: each.Expiry - now < period / CriticalDivisor);
+        foreach (var (use, expiry, isCritical) in expiring.DistinctBy(each => each.Use))
         {
             var name = $"a certificate of broker {Id} ({use}) or its CA";
             var time = expiry.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
             conditions.Add(
                 new(ConditionKind.CertificateExpiry, use)
                 {
-                    Severity = expiry - now < CriticalPeriod ? ConditionSeverity.Critical : ConditionSeverity.Warning,
+                    Severity = isCritical ? ConditionSeverity.Critical : ConditionSeverity.Warning,
                     Cause = expiry > now ? $"{name} expires at {time}" : $"{name} expired at {time}, so new connections fail",
                     PastCause = expiry > now ? $"{name} was about to expire" : $"{name} had expired at {time}",
                     Remedy = "renew the certificate, as docs/secure/tls.md describes",
@@ -75,4 +81,7 @@ internal sealed class NodeConditions(BrokerContext broker, TlsManager? tls, Cond
             );
         }
     }
+
+    // An issuer of short-lived certificates renews them after half or two thirds of their lifetime, which is no fault.
+    private static TimeSpan GetWarningPeriod(TimeSpan lifetime) => lifetime / 5 < MaxWarningPeriod ? lifetime / 5 : MaxWarningPeriod;
 }

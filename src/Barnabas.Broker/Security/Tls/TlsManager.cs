@@ -91,16 +91,12 @@ internal sealed class TlsManager
     public ListenerTls? Find(ListenerConfig listener) => _listeners.GetValueOrDefault(listener.Name);
 
     /// <summary>Returns when each certificate that the node presents stops being valid. Any thread may call it.</summary>
-    public IEnumerable<(string Use, DateTimeOffset Expiry)> GetExpiries()
-    {
-        foreach (var source in _sources)
-        {
-            if (source.FindChainExpiry() is { } expiry)
-            {
-                yield return (source.Description, expiry);
-            }
-        }
-    }
+    public IEnumerable<(string Use, DateTimeOffset Expiry)> GetExpiries() =>
+        ListValidities().GroupBy(each => each.Use, (use, chain) => (use, chain.Min(each => each.Expiry)));
+
+    /// <summary>Returns the validity period of each certificate in the node's chains. Any thread may call it.</summary>
+    public IEnumerable<(string Use, DateTimeOffset Start, DateTimeOffset Expiry)> ListValidities() =>
+        _sources.SelectMany(source => source.ListValidities(), (source, each) => (source.Description, each.Start, each.Expiry));
 
     /// <summary>Wraps the transport for connections to brokers.</summary>
     public ITransport ToBrokers(ITransport transport) => Wrap(transport, _toBrokers);

@@ -45,18 +45,18 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     public string Description => description;
 
     /// <summary>
-    /// Returns the earliest expiry among the node's certificate and its issuers in either store, or null without a keystore. Of several
+    /// Returns the validity periods of the node's certificate and its issuers in either store, or none without a keystore. Of several
     /// trusted CAs with the issuer's name, the longest-lived counts. Any thread may call it.
     /// </summary>
-    public DateTimeOffset? FindChainExpiry()
+    public IEnumerable<(DateTimeOffset Start, DateTimeOffset Expiry)> ListValidities()
     {
         if (Stores is not ({ Chain: var chain }, var trusted))
         {
-            return null;
+            return [];
         }
 
         var issuer = trusted?.Certificates.Where(each => each.Subject == chain[^1].Issuer).MaxBy(each => each.NotAfter);
-        return chain.Append(issuer ?? chain[0]).Min(each => new DateTimeOffset(each.NotAfter));
+        return chain.Append(issuer ?? chain[0]).Select(each => (new DateTimeOffset(each.NotBefore), new DateTimeOffset(each.NotAfter)));
     }
 
     /// <summary>Loads the stores for the first time.</summary>

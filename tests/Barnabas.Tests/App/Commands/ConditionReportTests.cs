@@ -130,8 +130,11 @@ public sealed class ConditionReportTests
         Assert.Single(await cluster.ScrapeAsync("barnabas_condition"), each => each.Value > 0 && each.Labels.Contains("replica_damaged"));
     }
 
-    [Fact]
-    public async Task Certificate_that_expires_soon_is_a_problem()
+    [Theory]
+    [InlineData(2400, 24, true)]
+    [InlineData(22, 2, true)]
+    [InlineData(16, 8, false)]
+    public async Task Certificate_is_a_problem_near_the_end_of_its_lifetime(int ageHours, int remainingHours, bool isProblem)
     {
         await using var node = TestNode.With(
             ["data"],
@@ -140,13 +143,18 @@ public sealed class ConditionReportTests
         );
         await File.WriteAllTextAsync(
             node.At("node.pem"),
-            new TestCertificateAuthority().IssueKeystore(new() { Validity = TimeSpan.FromDays(1) })
+            new TestCertificateAuthority().IssueKeystore(
+                new() { Age = TimeSpan.FromHours(ageHours), Validity = TimeSpan.FromHours(remainingHours) }
+            )
         );
         node.Settings.Add($"ssl.keystore.location={node.At("node.pem")}");
         await node.Start();
         var result = await InProcessCommands.RunAsync(["doctor", "-b", $"127.0.0.1:{node.Port}"]);
-        Assert.Equal(1, result.Code);
-        Assert.Matches(@"a certificate of broker 1 \(.*SSL.*\) or its CA expires at .* Left to do: renew", result.Output);
+        Assert.Equal(isProblem ? 1 : 0, result.Code);
+        Assert.Matches(
+            isProblem ? @"a certificate of broker 1 \(.*SSL.*\) or its CA expires at .* Left to do: renew" : "^no problems found",
+            result.Output
+        );
     }
 
     [Theory]
