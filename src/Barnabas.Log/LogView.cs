@@ -399,7 +399,7 @@ public sealed class LogView
         Segments[0].MissingBefore is { } missing && offset >= Math.Max(missing.FirstOffset, LogStartOffset) && offset < missing.NextOffset;
 
     // A reader continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a corrupt one
-    // would make it skip intact records. A reader at the end of the log has nothing to skip, and cached reads of consumers are not verified.
+    // would make it skip intact records. A reader at the end of the log has nothing to skip, and cached reads are not verified.
     private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait) =>
         bytes.IsEmpty
         || (bytes.End == range.End && range.Index == Segments.Length - 1)

@@ -93,7 +93,7 @@ internal sealed class BrokerRepair : BrokerFeature
             PastCause = $"{name} was damaged: {records} were {(range.IsMissing ? "missing" : "corrupt")}",
             Action = damage.State switch
             {
-                RepairState.Repairing => "the broker began to fetch the damaged segments from an intact copy",
+                RepairState.Repairing => "the broker began to repair the damaged segments",
                 RepairState.Copying => "the broker began to copy the whole log from the leader",
                 RepairState.NoIntactCopy => "none, because no reachable replica was intact",
                 RepairState.AwaitsController => "none, because the controller could not let the replica leave the ISR for a new copy",

@@ -381,7 +381,7 @@ public sealed class QuorumDriver
             Node.Raft.IsCatchingUp = false;
             _executor.PostJob(Node.Damage.OnCaughtUp);
             _dependencies.Node.Report(
-                $"the metadata log is complete again. The files that end in .damaged in {_dependencies.Node.MetadataDirectory} can be deleted"
+                $"the metadata log is complete again. You can delete the .damaged files in {_dependencies.Node.MetadataDirectory}"
             );
         }
     }

@@ -1,4 +1,5 @@
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
@@ -35,6 +36,7 @@ public static class QuorumRecovery
 
     /// <summary>Appends the recovery records to the metadata log. Everything in that log then counts as committed.</summary>
     /// <exception cref="IOException">The disk failed. The quorum is unchanged, and recovery can be retried.</exception>
+    /// <exception cref="CorruptLogException">The node has not finished the repair of its metadata log.</exception>
     public static void Run(MetadataNodeDependencies dependencies, long nowMs)
     {
         var node = MetadataNode.Load(dependencies, new MetadataPublisher(), nowMs);
@@ -42,7 +44,7 @@ public static class QuorumRecovery
         if (node.Raft.IsCatchingUp)
         {
             log.Abandon();
-            throw new IOException(
+            throw new CorruptLogException(
                 "this node has not yet fetched its damaged metadata again, so it may lack topics. Use another controller, or delete "
                     + $"{node.Damage.CatchingUpPath} to accept that"
             );

@@ -57,7 +57,7 @@ internal sealed class Scrubber
         _inspections.Stop();
     }
 
-    /// <summary>Checks the segments around an offset, or the whole log for -1, unless a check of this replica is pending or recent.</summary>
+    /// <summary>Checks the segments around an offset, or the whole log for -1, unless this replica has a pending or recent check.</summary>
     public void Inspect(Replica replica, long offset)
     {
         if (_inspected.Add(replica))

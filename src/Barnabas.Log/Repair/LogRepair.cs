@@ -106,7 +106,7 @@ public sealed class LogRepair
         return _log.Compaction.CreateSwap(new CleanedGroup(plan.Old, segment) { Markers = markers });
     }
 
-    /// <summary>Treats a corrupt range as <see cref="PartitionLog.Missing"/>, so that the replica leaves the ISR and copies the log.</summary>
+    /// <summary>Treats a corrupt range as <see cref="PartitionLog.Missing"/>, so that the replica copies the whole log.</summary>
     public void RequestCopy(DamagedRange damage)
     {
         CopyRequest = new MissingRange(damage.FirstOffset, damage.NextOffset) { IsCorrupt = true };

@@ -38,7 +38,7 @@ public sealed class SegmentCheck
     private int End => _view.GetEndPosition(_index);
 
     /// <summary>
-    /// Reads the batches at which a verification of a slice has failed again, and marks them if they are corrupt. The caller holds the slice.
+    /// Rereads the batches at which the verification of a slice failed, and marks them if they are corrupt. The caller holds the slice.
     /// </summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static void Mark(LogView view, in LogSlice slice, BatchVerifier failed) =>

@@ -39,7 +39,7 @@ public sealed class SegmentRebuild : IDisposable
     /// <summary>The size of the batches so far.</summary>
     public int SizeBytes => (int)_sizeBytes;
 
-    /// <summary>Whether the segment has all its batches. A missing range of unknown size is restored in segments of the usual size.</summary>
+    /// <summary>Whether the segment has all its batches. A missing range of unknown size is split at the usual segment size.</summary>
     public bool IsComplete => NextOffset == Plan.EndOffset || HasOriginalSize || (Plan.SizeBytes < 0 && _sizeBytes >= _config.SegmentBytes);
 
     /// <summary>Whether a source has had valid batches that do not fit into this log.</summary>

@@ -131,7 +131,7 @@ public sealed class RepairTests
         }
     }
 
-    [Theory, InlineData(12), InlineData(40), ConfigKey(ScrubRate)]
+    [Theory, InlineData(12), InlineData(40), ConfigKey("barnabas.log.scrub.bytes.per.second")]
     public void Scrubber_repairs_a_follower_in_the_ISR_and_rewrites_only_that_segment(int offset)
     {
         var cluster = new DamagedCluster(settings: (ScrubRate, "1000000"));
