@@ -7,6 +7,7 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Tests clusters of Barnabas and Apache Kafka brokers: each replicates from the other, and the logs are byte-identical.</summary>
 public sealed class MixedClusterTests
 {
+    private const string FirstSegment = "00000000000000000000.log";
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
 
     [BrokerFact(Need.Kafka, Need.Kcat)]
@@ -15,6 +16,7 @@ public sealed class MixedClusterTests
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
         using var barnabas = BrokerProcess.Join(kafka, 2);
         CheckReplication(kafka, barnabas);
+        CheckRepair(kafka, barnabas);
     }
 
     [BrokerFact(Need.Kafka, Need.Kcat)]
@@ -64,9 +66,27 @@ public sealed class MixedClusterTests
         }
     }
 
+    private static void CheckRepair(BrokerProcess kafka, BrokerProcess barnabas)
+    {
+        barnabas.Terminate();
+        foreach (var folder in barnabas.PartitionFolders("both"))
+        {
+            // The byte is in the first record, far from the tail that a startup may scan.
+            var bytes = ReadFirstSegment(folder);
+            bytes[70] ^= 1;
+            File.WriteAllBytes(Path.Combine(folder, FirstSegment), bytes);
+        }
+
+        // Without this file, the scrubber starts a new pass.
+        File.Delete(Path.Combine(barnabas.DataFolder, "barnabas-scrub"));
+        barnabas.Start();
+        Polling.Until(() => Enumerable.Range(0, 4).All(i => barnabas.Process.Output.Contains($"both-{i} is repaired from an intact copy")));
+        Assert.Equal(kafka.PartitionFolders("both").Select(ReadFirstSegment), barnabas.PartitionFolders("both").Select(ReadFirstSegment));
+    }
+
     private static byte[] ReadFirstSegment(string folder)
     {
-        var bytes = File.ReadAllBytes(Path.Combine(folder, "00000000000000000000.log"));
+        var bytes = File.ReadAllBytes(Path.Combine(folder, FirstSegment));
         Assert.NotEmpty(bytes);
         return bytes;
     }

@@ -44,6 +44,9 @@ public sealed class ClientStateTests : IAsyncDisposable
         Assert.Equal(Rejected, Join("new").ErrorCode);
         Assert.Equal(Rejected, Heartbeat("new", "m").ErrorCode);
         Assert.Contains("groups and committed offsets from principal User:ANONYMOUS, client ID 'test', host 127.0.0.1", _node.Log);
+        var report = _client.Call<DescribeStatisticsResponse>(new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Conditions }, 0);
+        var reached = Assert.Single(report.Conditions, condition => condition.Kind == (sbyte)ConditionKind.BudgetReached);
+        Assert.Contains("groups and committed offsets, and rejects principal User:ANONYMOUS, client ID 'test'", reached.Cause);
         Assert.Equal(ErrorCode.None, Commit("g0"));
         Assert.Equal(ErrorCode.None, Commit("g0", partition: 1));
         Assert.Equal(ErrorCode.None, Heartbeat("g1", "m").ErrorCode);
