@@ -97,7 +97,7 @@ internal sealed class IncompleteReplica(
         {
             Resign(partition);
         }
-        else if (NeedsCopy)
+        else if (NeedsCopy && Directory.Health.FreeSpace.IsMeasured)
         {
             CopyAgain();
         }

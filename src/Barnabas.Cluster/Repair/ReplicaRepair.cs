@@ -142,7 +142,7 @@ internal sealed class ReplicaRepair
     // Returns null after progress.
     private async Procedure<RepairState?> RepairAsync(DamagedRange damage)
     {
-        if (_replica.Failure is not null)
+        if (_replica.Failure is not null || !_replica.Shard.Health.FreeSpace.IsMeasured)
         {
             return RepairState.Repairing;
         }

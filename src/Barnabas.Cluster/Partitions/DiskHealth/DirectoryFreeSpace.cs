@@ -11,6 +11,7 @@ public sealed class DirectoryFreeSpace
     private long _freeBytes;
     private int _isMeasurementRequested;
     private bool _isFull;
+    private volatile bool _isMeasured;
 
     /// <summary>Whether client appends are accepted. Thread-safe.</summary>
     public bool IsAvailable => Volatile.Read(ref _written) < Volatile.Read(ref _availableBytes);
@@ -24,6 +25,9 @@ public sealed class DirectoryFreeSpace
         get => Volatile.Read(ref _freeBytes);
         internal set => Volatile.Write(ref _freeBytes, value);
     }
+
+    /// <summary>Whether the first measurement has ended. Until then, the space counts as unlimited. Thread-safe.</summary>
+    internal bool IsMeasured => _isMeasured;
 
     /// <summary>Called to request an early measurement after many writes. Set once; called on any thread.</summary>
     internal Action? MeasureSoon { get; set; }
@@ -64,6 +68,7 @@ public sealed class DirectoryFreeSpace
         Interlocked.Add(ref _written, -countedBefore);
         Volatile.Write(ref _availableBytes, availableBytes);
         Volatile.Write(ref _isMeasurementRequested, 0);
+        _isMeasured = true;
     }
 
     /// <summary>The bytes written since the last measurement. Read this before measuring.</summary>

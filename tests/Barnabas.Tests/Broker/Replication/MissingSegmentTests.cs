@@ -361,7 +361,13 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await StartAsync(minIsr: 1);
         await _leader.Stop();
         Array.ForEach([0, 2, 4], segment => Damage(_leader, segment));
-        LimitSpace(() => 1500);
+
+        // The repair must wait for the first measurement of the free space.
+        LimitSpace(() =>
+        {
+            Thread.Sleep(1000);
+            return 1500;
+        });
         await _leader.Start();
         Polling.Until(() => _leader.Log.Contains("t-0 is repaired", StringComparison.Ordinal) || HasNoSpace);
         Assert.Equal(2, GetFiles(_leader, "*.log").Length);
