@@ -67,6 +67,16 @@ public sealed class RebuildTests
         Assert.Empty(Files.List(".cleaned"));
     }
 
+    [Fact]
+    public void Corrupt_batch_of_a_source_is_not_copied()
+    {
+        Create("/damaged").Close();
+        Damage("delete");
+        var (log, source) = (Open("/damaged", isClean: true), Create("/source"));
+        new SegmentFiles(_disk, "/source/t-0").Flip(23);
+        Assert.False(TryRepair(log, source));
+    }
+
     [Theory, InlineData("flip"), InlineData("delete"), InlineData("unmarked")]
     public void Source_that_lacks_a_batch_is_rejected(string damage)
     {

@@ -82,6 +82,13 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
         Assert.Matches(@"(?s)voters +1, 2, 3\n.*topics +1 with 3 partitions\n.*Nothing was changed\..* --execute\n", text);
         Assert.Equal((code, text), Recover(survivor, "rescue"));
         Assert.Equal(1, Recover(survivor, "recover-quorum", "--execute=false").Code);
+
+        // A node that has not finished the repair of its metadata may lack topics.
+        var catchingUp = survivor.At("data/__cluster_metadata-0/catching-up");
+        await File.WriteAllTextAsync(catchingUp, "", TestContext.Current.CancellationToken);
+        Assert.Equal(1, Recover(survivor, "recover-quorum", "--execute").Code);
+        File.Delete(catchingUp);
+
         Assert.Contains("Node 1 is now the only voter.", Recover(survivor, "recover-quorum", "--execute").Text);
         Assert.Contains("Node 1 is already the only voter.", Recover(survivor, "rescue", "--execute").Text);
 

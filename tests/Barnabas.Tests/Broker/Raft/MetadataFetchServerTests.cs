@@ -94,17 +94,25 @@ public sealed class MetadataFetchServerTests : IDisposable
         Assert.Equal(ErrorCode.NotLeaderOrFollower, _results[1].Error);
     }
 
-    [Fact]
-    public void Unreadable_log_returns_a_storage_error_and_is_logged_once()
+    [Theory, InlineData(false), InlineData(true)]
+    public void Unreadable_log_returns_a_storage_error_until_a_snapshot_replaces_it_and_is_logged_once(bool heals)
     {
         var disk = new FaultyDisk(_fixture.Disk);
         _fixture.Disk = disk;
+        _fixture.Settings = _fixture.Settings with { IsHealingEnabled = () => heals };
         _fixture.Start();
         disk.BeforeRead = _ => throw new IOException("bad sector");
         Fetch(0, lastEpoch: 0);
         Fetch(0, lastEpoch: 0);
-        Assert.Equal([ErrorCode.KafkaStorageError, ErrorCode.KafkaStorageError], _results.Select(result => result.Error));
-        Assert.Contains("bad sector", Assert.Single(_fixture.Reports), StringComparison.Ordinal);
+        Assert.Equal(
+            [ErrorCode.KafkaStorageError, heals ? ErrorCode.None : ErrorCode.KafkaStorageError],
+            _results.Select(each => each.Error)
+        );
+        Assert.Equal(heals, _results[1].Validation.Snapshot is not null);
+        Assert.Contains(
+            "bad sector",
+            Assert.Single(_fixture.Reports, report => report.StartsWith("cannot read", StringComparison.Ordinal))
+        );
     }
 
     [Fact]

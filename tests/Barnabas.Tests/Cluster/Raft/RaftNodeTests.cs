@@ -34,6 +34,20 @@ public sealed class RaftNodeTests
         Assert.Equal(14, DrainEffects(node, RaftEffectKind.Commit)[^1].Offset);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Voter_that_is_catching_up_requests_no_votes(bool isCatchingUp)
+    {
+        var node = Node(Three);
+        node.IsCatchingUp = isCatchingUp;
+        node.Start(0);
+        for (var nowMs = 0; nowMs < 60_000; nowMs += 100)
+        {
+            node.Tick(nowMs);
+        }
+
+        Assert.Equal(isCatchingUp, DrainEffects(node, RaftEffectKind.Send).Count == 0);
+    }
+
     [Fact]
     public void Voters_from_the_bootstrap_snapshot_are_appended_in_the_first_epoch()
     {
