@@ -8,6 +8,8 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
  * Runs many of Kafka's command line tools in one virtual machine, one after the other, since a start costs more than most tools do.
@@ -21,6 +23,7 @@ public final class ToolHost {
         }
     }
 
+    private static final Queue<Runnable> hooks = new ConcurrentLinkedQueue<>();
     private static ByteArrayOutputStream out, err;
     private static String answer;
 
@@ -40,6 +43,7 @@ public final class ToolHost {
             System.setErr(new PrintStream(err, true));
             System.setIn(new ByteArrayInputStream(Base64.getDecoder().decode(words[1])));
             run(Class.forName(words[0]).getMethod("main", String[].class), arguments);
+            runHooks();
             answers.println(answer);
             answers.flush();
         }
@@ -57,6 +61,21 @@ public final class ToolHost {
         });
         Class.forName(name).getMethod("setExitProcedure", type).invoke(null, procedure);
         Class.forName(name).getMethod("setHaltProcedure", type).invoke(null, procedure);
+        Class<?> adderType = Class.forName(name + "$ShutdownHookAdder");
+        Object adder = Proxy.newProxyInstance(loader, new Class<?>[] {adderType}, (proxy, method, arguments) -> {
+            hooks.add((Runnable) arguments[1]);
+            return null;
+        });
+        Class.forName(name).getMethod("setShutdownHookAdder", adderType).invoke(null, adder);
+    }
+
+    /** A tool has not ended before its shutdown hooks have run. The console producer, for example, sends its last records there. */
+    private static void runHooks() throws InterruptedException {
+        for (Runnable hook = hooks.poll(); hook != null; hook = hooks.poll()) {
+            Thread thread = new Thread(hook);
+            thread.start();
+            thread.join();
+        }
     }
 
     private static void run(Method main, String[] arguments) throws IllegalAccessException {
