@@ -254,14 +254,18 @@ internal sealed class ReplicaRepair
             return RepairState.NoSpace;
         }
 
+        // The wait for the controller can take days, so the replica verifies the leader again after it has left the ISR.
+        var verifies = !IsLeaderVerified || (!_replica.IsIncomplete && !state.Isr.Contains(_dependencies.NodeId));
+
         // An incomplete replica is outside the ISR already, so it loses nothing if the leader's log cannot be verified.
-        if (!IsLeaderVerified && !(await _sources.VerifyAsync(state.LeaderId) ?? damage.IsMissing))
+        if (verifies && !(await _sources.VerifyAsync(state.LeaderId) ?? damage.IsMissing))
         {
+            _verifiedEpoch = null;
             return RepairState.NoIntactCopy;
         }
 
         _verifiedEpoch = state.LeaderEpoch;
-        if (!_replica.IsIncomplete && !await RunOnShardAsync(() => TryRequestCopy(damage)))
+        if (!_replica.IsIncomplete && !(verifies && await RunOnShardAsync(() => TryRequestCopy(damage))))
         {
             return RepairState.AwaitsController;
         }

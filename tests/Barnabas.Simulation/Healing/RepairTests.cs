@@ -343,6 +343,23 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public void Compacted_replica_keeps_its_log_if_the_leader_is_damaged_after_its_verification()
+    {
+        var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
+        cluster.GetFiles(1).Flip(12);
+        cluster.Consume();
+        cluster.World.Require(() => cluster.HasWarned(1, "cannot be repaired yet"), "the replica waits in the ISR");
+        cluster.GetFiles(2).Flip(32);
+        cluster[2].Disk.EvictAll();
+        cluster.Fetch(32);
+        cluster.World.RunFor(20_000);
+        Assert.True(cluster.IsDamaged(2));
+        SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "1");
+        cluster.World.RunFor(60_000);
+        Assert.Equal((0, 2), (cluster.CountStrays(1), cluster.Partition.Isr.Length));
+    }
+
+    [Fact]
     public void Group_continues_if_its_coordinator_has_a_corrupt_log()
     {
         var cluster = new DamagedCluster(1, "compact", 3, "__consumer_offsets", (ScrubRate, "0"), ("log.cleaner.enable", "false"));
@@ -427,7 +444,10 @@ public sealed class RepairTests
         kinds.ElementAtOrDefault(random.Next(12))?.Invoke();
     }
 
-    private static void SetHealing(DamagedCluster cluster, bool isEnabled)
+    private static void SetHealing(DamagedCluster cluster, bool isEnabled) =>
+        SetConfig(cluster, resourceType: 4, "", "barnabas.healing.enable", $"{isEnabled}");
+
+    private static void SetConfig(DamagedCluster cluster, sbyte resourceType, string resourceName, string name, string value)
     {
         var request = new IncrementalAlterConfigsRequest
         {
@@ -435,9 +455,9 @@ public sealed class RepairTests
             [
                 new()
                 {
-                    ResourceType = 4,
-                    ResourceName = "",
-                    Configs = [new() { Name = "barnabas.healing.enable", Value = $"{isEnabled}" }],
+                    ResourceType = resourceType,
+                    ResourceName = resourceName,
+                    Configs = [new() { Name = name, Value = value }],
                 },
             ],
         };
