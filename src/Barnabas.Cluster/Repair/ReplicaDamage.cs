@@ -39,8 +39,8 @@ public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairSt
     public string? Advice =>
         State switch
         {
-            RepairState.NoIntactCopy or RepairState.AwaitsController =>
-                "follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.NoIntactCopy => "follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.AwaitsController => "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
             RepairState.NoSpace when Replica.State.Config.Cleanup == CleanupPolicy.Compact => "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",
             RepairState.Disabled => "set barnabas.healing.enable=true",

@@ -72,6 +72,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             request.IsClean
             && _logEnd > request.RecoveryPoint
             && _segments is [.., var last]
+            && request.RecoveryPoint > last.BaseOffset
             && LastBaseOffset.TryCorrect(last, request.RecoveryPoint)
         )
         {

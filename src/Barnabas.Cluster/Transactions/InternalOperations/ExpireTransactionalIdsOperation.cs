@@ -13,6 +13,7 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
     private const int EarlyDivisor = 7;
 
     private bool _isFull;
+    private int _earlyCount;
 
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
@@ -20,7 +21,8 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
         var (clockMs, expirationMs) = (stateMachine.AgeClockMs, stateMachine.Config.IdExpirationMs);
         foreach (var id in stateMachine.Idle.GetIdleSince(clockMs - (expirationMs / EarlyDivisor)))
         {
-            if (stateMachine.All.Count - decision.Count <= maxCount && stateMachine.Find(id)!.Value.LastUpdateMs > clockMs - expirationMs)
+            var isEarly = stateMachine.Find(id)!.Value.LastUpdateMs > clockMs - expirationMs;
+            if (isEarly && stateMachine.All.Count - decision.Count <= maxCount)
             {
                 return;
             }
@@ -32,6 +34,7 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
             }
 
             decision.Add(stateMachine.CreateRecord(id, null));
+            _earlyCount += isEarly ? 1 : 0;
         }
     }
 
@@ -41,6 +44,13 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
         if (!coordinator.IsActive)
         {
             return;
+        }
+
+        if (_earlyCount > 0 && error == ErrorCode.None)
+        {
+            coordinator.Dependencies.Report(
+                $"unused transactional IDs expired early, because their memory budget is nearly used. Expired IDs: {_earlyCount}"
+            );
         }
 
         if (_isFull && error == ErrorCode.None)

@@ -192,6 +192,7 @@ public sealed class ClientStateTests : IAsyncDisposable
         Polling.Until(() => Init("new").ErrorCode == ErrorCode.None);
         Assert.Equal(ids[count - 1], Init($"t{count - 1}").ProducerId);
         Assert.NotEqual(ids[0], Init("t0").ProducerId);
+        Assert.Contains("unused transactional IDs expired early", _node.Log);
     }
 
     [Fact]
