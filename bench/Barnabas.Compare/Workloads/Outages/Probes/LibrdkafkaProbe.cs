@@ -29,7 +29,14 @@ internal sealed class LibrdkafkaProbe() : Probe("librdkafka", Metric.LibrdkafkaW
                     break;
                 case { } result:
                     values.Add(result.Message.Value);
-                    end = ProbeLedger.Now + patience.TotalSeconds;
+                    end = ended.Contains(result.Partition) ? end : ProbeLedger.Now + patience.TotalSeconds;
+
+                    // librdkafka reports the end only after an empty fetch, which a partition that is being written never returns.
+                    if (result.Offset + 1 == consumer.GetWatermarkOffsets(result.TopicPartition).High)
+                    {
+                        ended.Add(result.Partition);
+                    }
+
                     break;
             }
         }
