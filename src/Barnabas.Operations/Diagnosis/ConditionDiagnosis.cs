@@ -74,9 +74,9 @@ internal static class ConditionDiagnosis
                 // The connection settings are right, because a broker has described the cluster.
                 ReportStatus.Closed => new(
                     "addresses",
-                    $"new connections to {brokers} are closed without a response, usually for lack of file descriptors or because of "
-                        + "max.connections.per.ip: the broker's log names the limit. Until then, the state of disks, topics and "
-                        + "groups is unknown"
+                    $"new connections to {brokers} are closed without a response, usually because of a hung disk, a lack of file "
+                        + "descriptors or max.connections.per.ip: the broker's log names the cause. Until then, the state of disks, "
+                        + "topics and groups is unknown"
                 )
                 {
                     IsOutage = true,

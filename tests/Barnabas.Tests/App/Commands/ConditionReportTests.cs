@@ -160,7 +160,7 @@ public sealed class ConditionReportTests
     [Theory]
     [InlineData(ErrorCode.InvalidRequest, "note: the state of the disks, links and certificates of broker 1 is unknown")]
     [InlineData(ErrorCode.UnknownServerError, "the state of the conditions is unknown: no report from broker 1")]
-    [InlineData(ErrorCode.None, "new connections to broker 1 are closed without a response, usually for lack of file descriptors")]
+    [InlineData(ErrorCode.None, "new connections to broker 1 are closed without a response, usually because of a hung disk")]
     public async Task Broker_without_a_report_is_not_taken_for_healthy(ErrorCode error, string expected)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(1);
