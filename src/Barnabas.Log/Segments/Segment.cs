@@ -437,7 +437,7 @@ internal sealed class Segment
         {
             if (batch.LastOffset >= offset)
             {
-                position = FindCorruptRange(offset)?.Position ?? scan.Position;
+                position = StopAtCorruptRange(offset, scan.Position);
                 return batch.BaseOffset <= offset || ((!first || from == 0) && !isOutOfOrder);
             }
 
@@ -446,7 +446,7 @@ internal sealed class Segment
             lastOffset = batch.LastOffset;
         }
 
-        position = FindCorruptRange(offset)?.Position ?? end;
+        position = StopAtCorruptRange(offset, end);
         return !scan.HasInvalidBatch && !isOutOfOrder;
     }
 
@@ -463,17 +463,18 @@ internal sealed class Segment
         return boundary;
     }
 
-    private CorruptRange? FindCorruptRange(long offset)
+    // A scan skips corrupt ranges. A reader must not, even if its offset is in a gap before one.
+    private int StopAtCorruptRange(long offset, int position)
     {
         foreach (var range in CorruptRanges ?? [])
         {
-            if (range.FirstOffset <= offset && offset < range.NextOffset)
+            if (offset < range.NextOffset && (range.FirstOffset <= offset || range.Position < position))
             {
-                return range;
+                return range.Position;
             }
         }
 
-        return null;
+        return position;
     }
 
     /// <summary>

@@ -96,6 +96,17 @@ public sealed class RebuildTests
     }
 
     [Fact]
+    public void Read_in_a_gap_does_not_skip_the_corrupt_batch_after_it()
+    {
+        var view = Create("/damaged", omitted: 23).View;
+        var slice = view.Slice(24, 1, ReadLimit.HighWatermark, minOneBatch: true);
+        var segment = view.Segments[slice.SegmentIndex];
+        segment.AddCorruptRange(new(segment.BaseOffset, slice.Bytes.Position, slice.Bytes.End, 24, 25));
+        slice.Bytes.Release();
+        Assert.Equal(ErrorCode.CorruptMessage, view.Slice(23, 1000, ReadLimit.HighWatermark, minOneBatch: true).ErrorCode);
+    }
+
+    [Fact]
     public void Older_view_does_not_skip_restored_records()
     {
         Create("/damaged").Close();
