@@ -24,7 +24,7 @@ internal sealed class HeldImpairment(Func<long> getFirstHoldMs)
     /// <summary>The impairment to report.</summary>
     public Impairment Cause { get; private set; }
 
-    /// <summary>What the operator is told: the cause, and whether it has ended, so that only its demotion lasts.</summary>
+    /// <summary>The cause to report, and whether that cause has ended while its demotion continues.</summary>
     public (Impairment Cause, bool IsHeld) Reported =>
         Cause == Impairment.Slow && _observedMs < _hangEchoUntilMs ? (Impairment.Hung, true) : (Cause, _isAbsent);
 

@@ -7,7 +7,7 @@ using Condition = Barnabas.Messages.DescribeStatisticsResponse.Condition;
 
 namespace Barnabas.Simulation.Healing;
 
-/// <summary>Tests that brokers report their faults with the action that was really taken, also after nobody has asked for a time.</summary>
+/// <summary>Tests that brokers report their faults with the actual action, including faults that ended before any request.</summary>
 [Trait("Category", "Slow")]
 public sealed class ConditionTests
 {

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Barnabas.Compare.Workloads.Outages.Lab;
 
-/// <summary>An ext4 file system on a loop device, whose image is stored beside its mount point. Needs root. Immutable.</summary>
+/// <summary>An ext4 file system on a loop device, whose image and mount point share a directory. Needs root. Immutable.</summary>
 /// <param name="Folder">The mount point.</param>
 internal sealed record LoopDisk(string Folder)
 {
