@@ -139,6 +139,60 @@ public sealed class PublicationTests
     }
 
     [Fact]
+    public async Task Row_that_precedes_an_attachment_is_omitted_although_the_partition_is_dropped_during_its_lookup()
+    {
+        using var database = new TestDatabase(
+            $"{Table} PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t FOR VALUES IN (1); CREATE SCHEMA s; "
+                + "CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)"
+        );
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        await using var stream = await database.StartAsync();
+        TaskCompletionSource arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        stream.OnChange = _ =>
+        {
+            stream.OnChange = null;
+            arrived.SetResult();
+            return new(released.Task);
+        };
+        database.Query("INSERT INTO t VALUES (1)");
+        await arrived.Task;
+        database.Query("CREATE TABLE s.b (LIKE t INCLUDING ALL); INSERT INTO s.b VALUES (2); ALTER TABLE t ATTACH PARTITION s.b DEFAULT");
+
+        // The lock on this index holds the lookup between its planning and its execution.
+        using var dropping = database.Begin("DROP TABLE s.b; REINDEX INDEX pg_inherits_parent_index");
+        released.SetResult();
+        stream.WaitUntil(() =>
+            database.Query("SELECT FROM pg_locks WHERE relation = 'pg_inherits_parent_index'::regclass AND NOT granted") is not []
+        );
+        dropping.Run("COMMIT");
+
+        Assert.Empty(stream.Run());
+    }
+
+    [Fact]
+    public async Task Partition_that_is_streamed_under_its_own_name_and_dropped_before_a_listing_causes_a_snapshot()
+    {
+        using var database = new TestDatabase(
+            $"{Table} PARTITION BY LIST (id); CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)"
+        );
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        await using var stream = await database.StartAsync();
+        Assert.Equal(
+            ["Insert t (1)"],
+            stream.Run(
+                "BEGIN; ALTER PUBLICATION theirs SET (publish_via_partition_root = false); CREATE TABLE a PARTITION OF t DEFAULT; "
+                    + "INSERT INTO t VALUES (1); ALTER PUBLICATION theirs SET (publish_via_partition_root = true); COMMIT"
+            )
+        );
+
+        stream.Run("DROP TABLE a");
+        await stream.ListAsync();
+
+        Assert.Equal(["Snapshot t"], stream.Run());
+    }
+
+    [Fact]
     public async Task Streamed_partition_that_is_dropped_before_the_first_listing_of_its_table_causes_a_snapshot()
     {
         using var database = new TestDatabase("CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)");

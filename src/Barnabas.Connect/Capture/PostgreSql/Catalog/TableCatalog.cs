@@ -332,7 +332,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                 $"""
                 {WithPartitions(oids)}
                 SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p', c.oid, c.relfilenode,
-                    EXISTS (SELECT FROM pg_partition_ancestors(c.oid) level (oid) WHERE level.oid <> root AND NOT EXISTS (
+                    EXISTS (SELECT FROM unnest(path) level (oid) WHERE NOT EXISTS (
                         SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
                         WHERE attrelid = level.oid AND a.attnum > 0 AND NOT a.attisdropped AND s.attnum = -1
                             AND a.xmin = s.xmin AND a.cmin = s.cmin)),

@@ -87,10 +87,11 @@ internal sealed class ChangeStream(
                     return default;
                 }
 
-                // The server describes a partition directly before its first change, which it sends with the OID of the table.
-                if (described != 0 && described != oid)
+                // The server describes a partition directly before its first change, which has the OID of either it or its table.
+                uint table = relation.Root?.Table.Oid ?? oid;
+                if (described != 0 && described != table)
                 {
-                    catalog.ObservePartition(new(_change.TransactionId ?? 0, new PartitionId(oid, described)), wal.MessageLsn);
+                    catalog.ObservePartition(new(_change.TransactionId ?? 0, new PartitionId(table, described)), wal.MessageLsn);
                 }
 
                 return WriteRowAsync(tag, relation, ref reader);

@@ -52,16 +52,20 @@ internal sealed class PartitionRoots(
 
         // Every pending change sees the catalog rows that precede catalog_xmin. The age of a very old row can be negative.
         // No later transaction can write to a table before an attachment in the transaction that created that table.
+        // Functions such as pg_partition_root ignore the query's snapshot, so concurrent DDL would make an attachment look old.
         List<string[]> rows = await connection.QueryAsync(
             $"""
+            WITH RECURSIVE links AS (
+                SELECT inhparent, xmin FROM pg_inherits WHERE inhrelid = {oid} AND NOT inhdetachpending
+                UNION ALL
+                SELECT i.inhparent, i.xmin FROM links JOIN pg_inherits i ON i.inhrelid = links.inhparent AND NOT inhdetachpending)
             SELECT c.oid, n.nspname, c.relname, attached.precedes IS NOT FALSE,
                 (SELECT age(p.xmin) BETWEEN 0 AND attached.age FROM pg_publication p WHERE pubname = {SqlText.Literal(scope.Publication)})
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace, (
                 SELECT min(age(i.xmin)) AS age, bool_and(i.xmin = created.xmin AND age(i.xmin) > age('{transactionId}'::xid)) AS precedes
-                FROM pg_partition_ancestors({oid}::oid) JOIN pg_inherits i ON inhrelid = relid
-                JOIN pg_attribute created ON attrelid = {oid} AND attnum = -1
+                FROM links i JOIN pg_attribute created ON attrelid = {oid} AND attnum = -1
                 JOIN pg_replication_slots ON slot_name = {SqlText.Literal(slot)} AND age(i.xmin) BETWEEN 0 AND age(catalog_xmin)) attached
-            WHERE c.oid = pg_partition_root({oid}::oid) AND c.oid <> {oid}
+            WHERE c.oid IN (SELECT inhparent FROM links) AND c.relkind = 'p' AND NOT c.relispartition
             """,
             cancellationToken
         );
