@@ -455,7 +455,7 @@ internal sealed class ReplicaFetcher
         var task = followed.Task;
         if (task.Error == ErrorCode.ReplicaNotAvailable)
         {
-            RetrySoon(task);
+            RetrySoon(followed);
         }
         else if (task.AwaitsCompleteLeader)
         {
@@ -501,7 +501,14 @@ internal sealed class ReplicaFetcher
         _connection!.Send(new PeerCall<FetchResponse>(request, static (_, _) => { }), _dependencies.Config.SocketTimeoutMs);
     }
 
-    private void RetrySoon(FollowTask task) => new LoopTimer(_shared.Loop, () => task.Replica.Shard.Loop.Post(task)).Set(ShortRetryMs);
+    // The task of a replaced entry would change the position that its successor has sent.
+    private void RetrySoon(FollowedPartition followed) => new LoopTimer(_shared.Loop, () =>
+        {
+            if (followed.IsCurrent)
+            {
+                followed.Replica.Shard.Loop.Post(followed.Task);
+            }
+        }).Set(ShortRetryMs);
 
     private void OnAppendDone()
     {
