@@ -192,7 +192,10 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             {
                 if (!unwanted.IsRetry || unwanted.CanRetry?.Invoke() != false)
                 {
-                    renamed = directory.Files.SetAside(path, partition, dependencies.Randomness.NextUuid(), isDeleted: delayMs is not null);
+                    // The name is the only record that needs neither a descriptor nor a block.
+                    var unique = dependencies.Randomness.NextUuid();
+                    unique = directory.Health.CheckpointShortage is null ? unique : LogDirectory.MarkCheckpointed(unique);
+                    renamed = directory.Files.SetAside(path, partition, unique, isDeleted: delayMs is not null);
                 }
             }
             catch (DiskAccessException) when (unwanted.CanRetry is not null)

@@ -119,6 +119,13 @@ public sealed class LogDirectory : IDisposable
     public bool HadFuture(TopicPartition partition, Uuid topicId) =>
         Futures.Any(future => future.Partition.Partition == partition.Partition && future.TopicId == topicId);
 
+    /// <summary>Returns the unique part for <see cref="SetAside"/> that records that the checkpoints still name the log.</summary>
+    public static Uuid MarkCheckpointed(Uuid unique) => unique with { High = 0 };
+
+    /// <summary>Returns whether the partition's checkpoint entries at startup may belong to a deleted log of that name.</summary>
+    public bool HadCheckpointedDeletion(TopicPartition partition) =>
+        PendingDeletions.Any(path => path.StartsWith(GetPath($"{partition}.{0:x16}"), StringComparison.Ordinal));
+
     /// <summary>Returns whether a move of the partition had left a future log or a marked stray here at startup. May block.</summary>
     public bool HadMove(TopicPartition partition, Uuid topicId)
     {

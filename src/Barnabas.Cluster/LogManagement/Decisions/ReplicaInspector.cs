@@ -114,7 +114,8 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         var absence = assigned switch
         {
             not null when occupied.Contains(assigned) => Absence.NeverCreated,
-            not null when assigned.HighWatermarks.FindLoaded(name) > 0 || assigned.HadFuture(name, topic.Id) => Absence.Removed,
+            not null when assigned.HadFuture(name, topic.Id) => Absence.Removed,
+            not null when assigned.HighWatermarks.FindLoaded(name) > 0 && !assigned.HadCheckpointedDeletion(name) => Absence.Removed,
             _ => directories.Except(occupied).Any(MayHaveEntry) ? Absence.PossiblyRemoved : Absence.NoTrace,
         };
         return facts with { Absence = absence };

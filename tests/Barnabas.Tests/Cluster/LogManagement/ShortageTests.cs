@@ -1,5 +1,8 @@
+using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Tests.Cluster.LogManagement.Moves;
+using Barnabas.Tests.Cluster.Metadata;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 
@@ -26,6 +29,31 @@ public sealed class ShortageTests : IDisposable
         _fixture.MaintenanceHost.Advance(0);
         _fixture.Advance(1_000);
         _fixture.Advance(1_000);
+        Assert.NotNull(_fixture.Find());
+    }
+
+    [Fact]
+    public void Checkpoint_entry_of_a_deleted_topic_does_not_make_its_successor_missing()
+    {
+        _fixture.Config = _fixture.Config with { FileDeleteDelayMs = 60_000 };
+        var topic = _fixture.CreateTopic("t");
+        _fixture.Fill(1);
+        _fixture.Stop();
+        _fixture.Start();
+        _fixture.Pump();
+        _fixture.WriteRecoveryPoints = () => throw new ResourceExhaustedException("too many open files", 24);
+        _fixture.DeleteTopic(topic);
+        _fixture.Advance(2_000);
+        _fixture.Crash();
+
+        var successor = _fixture.CreateTopic("t", id: 8, pumps: false);
+        _fixture.Publish(
+            Records.Change(successor, 0, change => (change.Replicas, change.Directories) = ([1, 2], [new Uuid(1, 1), new Uuid(2, 1)]))
+        );
+        _fixture.WriteRecoveryPoints = () => { };
+        _fixture.Start();
+        _fixture.Advance(1_000);
+        Assert.DoesNotContain(_fixture.ReportedAssignments, assignment => assignment.DirectoryId == DirectoryIds.Missing);
         Assert.NotNull(_fixture.Find());
     }
 
