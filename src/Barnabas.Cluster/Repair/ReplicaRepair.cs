@@ -74,7 +74,9 @@ internal sealed class ReplicaRepair
     /// <summary>Repairs one segment. Returns the milliseconds until the next attempt, or null if nothing remains to repair.</summary>
     public async Procedure<long?> AttemptAsync()
     {
-        if (_replica.HasEnded || DamagedRange.List(_replica.View) is not [var first, ..] ranges)
+        // A requested copy outlasts its range, which compaction replaces if the bytes have become readable again.
+        var ranges = _replica.Log.Missing is { IsCorrupt: true } ? [Damage.First] : DamagedRange.List(_replica.View);
+        if (_replica.HasEnded || ranges is not [var first, ..])
         {
             End();
             return null;
@@ -132,10 +134,12 @@ internal sealed class ReplicaRepair
         if (_hasRebuilt && !_replica.HasEnded)
         {
             _dependencies.Report($"{_replica.Partition} is repaired from an intact copy");
-            if (_replica.State.IsLeader)
-            {
-                _dependencies.Replicas.Reopen(_replica, watches: false);
-            }
+        }
+
+        // A coordinator that has failed to load must try again, even if the range was deleted or compacted instead of rebuilt.
+        if (_replica is { HasEnded: false, State.IsLeader: true })
+        {
+            _dependencies.Replicas.Reopen(_replica, watches: false);
         }
     }
 
