@@ -9,6 +9,7 @@ using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Repair;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
@@ -729,6 +730,7 @@ internal sealed class WholeClusterWorld
             $"{replica.Partition}: {replica.View.LogStartOffset} to {replica.View.HighWatermark} of {replica.View.LogEndOffset} "
             + $"with epochs {string.Join(' ', replica.View.Epochs.Entries.ToArray().Select(e => $"{e.Epoch}@{e.StartOffset}"))} "
             + $"in epoch {replica.State.LeaderEpoch}{(replica.Failure is { } failure ? $", {failure}" : "")}"
+            + string.Concat(DamagedRange.List(replica.View).Select(range => $" ({range})"))
         );
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";

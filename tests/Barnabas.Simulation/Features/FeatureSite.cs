@@ -189,7 +189,11 @@ internal sealed class FeatureSite
                 meanwhile?.Invoke();
                 Cluster.Store.IsFaulty = false;
             },
-            AwaitProgress
+            () =>
+            {
+                CorruptionInjector.RestoreLastCopies(Cluster);
+                AwaitProgress();
+            }
         );
     }
 

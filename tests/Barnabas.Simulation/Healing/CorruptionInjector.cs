@@ -1,6 +1,8 @@
+using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Repair;
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Healing;
 
@@ -50,4 +52,28 @@ internal static class CorruptionInjector
         segment.AddCorruptRange(new(segment.BaseOffset, slice.Bytes.Position, slice.Bytes.End, batch.BaseOffset, batch.LastOffset + 1));
         chosen.Suspect(offset);
     }
+
+    /// <summary>
+    /// Restores a corrupt batch from a backup, as an operator must, if power failures and reassignments have removed all its other copies.
+    /// A restart has that effect, because the bytes are valid.
+    /// </summary>
+    public static void RestoreLastCopies(WholeClusterWorld world)
+    {
+        if (world.Hosts.Any(host => host.Node?.Replicas.Any(replica => DamagedRange.List(replica.View).Count > 0) == true))
+        {
+            world.RunUntil(() => world.Hosts.All(host => host.Node is { IsOpen: true }), "all nodes have started");
+            foreach (var host in world.Hosts.Where(host => host.Node!.Replicas.Any(replica => HasLastCopy(world, replica))).ToList())
+            {
+                world.Log($"the operator restores a corrupt segment on node {host.Id}");
+                host.Stop(StopKind.Clean);
+                host.Start();
+            }
+        }
+    }
+
+    private static bool HasLastCopy(WholeClusterWorld world, Replica replica) =>
+        DamagedRange.List(replica.View) is [{ IsMissing: false } range, ..]
+        && !world
+            .Hosts.Select(host => host.Node!.Find(replica.TopicId, replica.Partition.Partition))
+            .Any(other => other != replica && other?.View.LogEndOffset >= range.NextOffset);
 }

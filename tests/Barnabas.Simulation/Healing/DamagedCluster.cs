@@ -88,7 +88,7 @@ internal sealed class DamagedCluster
         World.OpenAll();
     }
 
-    public void Write(int count)
+    public void Write(int count, short acks = -1)
     {
         for (var end = _written + count; _written < end; _written++)
         {
@@ -105,7 +105,7 @@ internal sealed class DamagedCluster
             };
             var request = new ProduceRequest
             {
-                Acks = -1,
+                Acks = acks,
                 TimeoutMs = 900,
                 TopicData = [data],
             };
