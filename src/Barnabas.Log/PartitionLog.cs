@@ -158,7 +158,10 @@ public sealed class PartitionLog
     /// </summary>
     public bool HasLostEnd { get; }
 
-    /// <summary>The first offset that this startup's recovery has skipped to keep later records, or -1. Any thread may read it.</summary>
+    /// <summary>
+    /// The first offset that this startup's recovery has skipped to keep later records, or that a corrupt base offset of the last batch may
+    /// skip; otherwise -1. Any thread may read it.
+    /// </summary>
     public long HoleOffset => Volatile.Read(ref _holeOffset);
 
     /// <inheritdoc cref="LogOrigin"/>

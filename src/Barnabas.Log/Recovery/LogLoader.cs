@@ -32,7 +32,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     private long _recoveryPoint;
     private long _logEnd;
     private long _bytesTruncated;
-    private long? _holeOffset;
+    private long? _holeOffset,
+        _lastGapOffset;
     private bool _isEpochFileTrusted = true;
     private bool _isEpochFileInvalid;
     private List<SealMarker>? _lostEnd;
@@ -218,7 +219,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
                 LostEnd = _lostEnd,
-                HoleOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset,
+                HoleOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset ?? FindDoubtfulGap(),
                 Origin =
                     _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
                     : hadSegments && request.RecoveryPoint <= _logEnd ? LogOrigin.Kept
@@ -242,6 +243,15 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         );
     }
+
+    // No checksum covers the base offset of the last batch, and no later batch contradicts it. A follower therefore fetches that batch
+    // again if it follows a gap, unless a checkpoint confirms its offsets.
+    private long? FindDoubtfulGap() =>
+        request is { IsReplicated: true, IsClean: false }
+        && _logEnd > Math.Max(request.HighWatermark, request.RecoveryPoint)
+        && _segments[^1].SizeBytes > 0
+            ? _lastGapOffset
+            : null;
 
     // A replay across damage misses batches, such as the marker of a transaction, so it starts again at a snapshot after the damage.
     private ProducerStates LoadProducers(Segment[] segments, List<long> snapshots)
@@ -384,6 +394,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         _scanned.Add(segment);
         segment.RollMarker = _markers.Find(marker => marker.BaseOffset == segment.BaseOffset);
         _logEnd = scan.NextOffset;
+        _lastGapOffset = scan.LastGapOffset;
         var isTorn = scan.ValidBytes < fileBytes;
         FaultPoint.Here("recover.before-indexes");
         _indexes.Delete(segment.BaseOffset);

@@ -27,21 +27,25 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// <summary>Whether the scan stopped at invalid bytes although valid batches follow them.</summary>
     internal bool EndsAtHole { get; private set; }
 
+    /// <summary>The first unused offset between the last batch and the valid batch or the start of the file before it, or null.</summary>
+    internal long? LastGapOffset { get; private set; }
+
     /// <summary>Scans the file.</summary>
     /// <param name="epochs">The leader epochs before this segment.</param>
     /// <param name="hasValidSegmentAfter">Returns whether a later segment starts with a valid batch.</param>
     /// <param name="stopFromOffset">The offset from which the scan stops at invalid bytes instead of skipping them.</param>
     internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> hasValidSegmentAfter, long stopFromOffset = long.MaxValue)
     {
-        var position = 0L;
+        var (position, validEnd) = (0L, 0L);
         while (position < fileBytes)
         {
             if (TryReadBatch(position, out var batch) && !IsMisplaced(position, batch))
             {
+                LastGapOffset = batch.BaseOffset > _next && position == validEnd ? _next : null;
                 segment.Append(batch.LastOffset, batch.MaxTimestamp, (int)batch.SizeBytes, config.IndexIntervalBytes);
                 epochs = IsEpochContradicted(position, batch, epochs) ? epochs : epochs.WithBatch(batch.LeaderEpoch, batch.BaseOffset);
                 _next = batch.LastOffset + 1;
-                position += batch.SizeBytes;
+                validEnd = position += batch.SizeBytes;
                 continue;
             }
 

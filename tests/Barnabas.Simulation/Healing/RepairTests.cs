@@ -54,6 +54,45 @@ public sealed class RepairTests
         cluster.AssertRepaired(original);
     }
 
+    [Theory, InlineData(1, 1, 7), InlineData(3, 1, 7), InlineData(3, 1, 0), InlineData(1, 4, 0)]
+    public void Follower_fetches_its_last_batch_again_if_its_base_offset_is_raised_after_a_crash(int id, int bit, int laterRecords)
+    {
+        var cluster = new DamagedCluster();
+        var original = cluster.GetFiles(1).Bytes;
+        cluster[id].Stop(isClean: false);
+        cluster.GetFiles(id).Flip(41, at: 7, bit);
+        cluster.Write(laterRecords);
+        cluster.World.OpenAll();
+        cluster.Write(7);
+        cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Trim_releases_the_followers_of_a_leader_whose_corrupt_batch_is_the_only_copy()
+    {
+        var cluster = new DamagedCluster(replicas: 2);
+        SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "1");
+        cluster.WhileStopped([2], () =>
+        {
+            cluster.Write(7);
+            cluster.World.RunFor(6000);
+            SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "2");
+            cluster.Write(1, acks: 1);
+            cluster[1].Stop(isClean: true);
+            cluster.GetFiles(1).Flip(43);
+        });
+        cluster.World.RunFor(20_000);
+        Assert.Equal([1], cluster.Partition.Isr);
+
+        var request = new DeleteRecordsRequest { TimeoutMs = 900, Topics = [new() { Name = "t", Partitions = [new() { Offset = 44 }] }] };
+        Assert.NotEqual(
+            ErrorCode.NotLeaderOrFollower,
+            cluster.World.Call<DeleteRecordsResponse>(cluster[1], request)!.Topics[0].Partitions[0].ErrorCode
+        );
+        cluster.World.Require(() => cluster.Partition.Isr.Length == 2, "the follower is in sync");
+        cluster.Write(1);
+    }
+
     [Fact]
     public void Timestamp_lookup_waits_for_a_repair()
     {
@@ -462,7 +501,11 @@ public sealed class RepairTests
             ],
         };
         cluster.World.Retry(
-            () => cluster.World.Call<IncrementalAlterConfigsResponse>(cluster[2], request)?.Responses[0].ErrorCode == ErrorCode.None,
+            () =>
+                cluster
+                    .World.Call<IncrementalAlterConfigsResponse>(Array.FindLast(cluster.World.Hosts[..2], host => host.IsOpen)!, request)
+                    ?.Responses[0]
+                    .ErrorCode == ErrorCode.None,
             "the change"
         );
     }
