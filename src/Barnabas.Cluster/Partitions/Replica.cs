@@ -385,8 +385,8 @@ public sealed class Replica
 
     /// <summary>
     /// Advances the log start offset to <paramref name="offset"/>, or to the high watermark if it is -1, and publishes the new view. Call
-    /// on the shard. Besides the errors of <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER if a new leader's high watermark may be too
-    /// low, POLICY_VIOLATION if an extension forbids it or the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or
+    /// on the shard. Besides the errors of <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER if a new leader's high watermark may
+    /// be too low, POLICY_VIOLATION if an extension forbids it or the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or
     /// KAFKA_STORAGE_ERROR.
     /// </summary>
     public (ErrorCode Error, long LowWatermark) DeleteRecords(long offset)

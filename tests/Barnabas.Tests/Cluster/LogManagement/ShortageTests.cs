@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.LogManagement.Decisions;
 using Barnabas.Tests.Cluster.LogManagement.Moves;
 using Barnabas.Tests.Cluster.Metadata;
 
@@ -46,15 +46,12 @@ public sealed class ShortageTests : IDisposable
         _fixture.Advance(2_000);
         _fixture.Crash();
 
-        var successor = _fixture.CreateTopic("t", id: 8, pumps: false);
-        _fixture.Publish(
-            Records.Change(successor, 0, change => (change.Replicas, change.Directories) = ([1, 2], [new Uuid(1, 1), new Uuid(2, 1)]))
-        );
-        _fixture.WriteRecoveryPoints = () => { };
+        _fixture.CreateTopic("t", id: 8, pumps: false);
+        _fixture.Publish(Records.Change(new Uuid(7, 8), 0, change => change.Directories = [_fixture.A.Id]));
         _fixture.Start();
-        _fixture.Advance(1_000);
-        Assert.DoesNotContain(_fixture.ReportedAssignments, assignment => assignment.DirectoryId == DirectoryIds.Missing);
-        Assert.NotNull(_fixture.Find());
+        var inspector = new ReplicaInspector(1, [_fixture.A.Files], hasUnopenedDirectory: false);
+        Assert.Equal(1, _fixture.A.Files.HighWatermarks.FindLoaded(new("t", 0)));
+        Assert.Equal(Absence.PossiblyRemoved, Assert.Single(inspector.InspectListed(_fixture.Image, 1)).Facts.Absence);
     }
 
     [Fact]

@@ -27,7 +27,6 @@ internal sealed class MovesFixture : IDisposable
 {
     private readonly TempFolder _folder = new();
     private readonly ImageBuilder _builder = new();
-    private MetadataImage _image = MetadataImage.Empty;
     private ReplicaMoves _moves = null!;
 
     /// <summary>Formats both directories and starts without topics.</summary>
@@ -58,6 +57,8 @@ internal sealed class MovesFixture : IDisposable
     public PumpHost MaintenanceHost { get; private set; } = new();
 
     public LogConfig Config { get; set; } = LogConfig.Default with { SegmentBytes = 1 << 20, FileDeleteDelayMs = 0 };
+
+    public MetadataImage Image { get; private set; } = MetadataImage.Empty;
 
     public LocalReplicas Replicas { get; private set; } = null!;
 
@@ -175,9 +176,9 @@ internal sealed class MovesFixture : IDisposable
             _builder.Apply(record);
         }
 
-        var before = _image;
-        _image = _builder.Build(before.EndOffset + records.Length, 1, 1);
-        Replicas.OnMetadata(new MetadataDelta(before, _image) { IsFromSnapshot = PublishesSnapshots });
+        var before = Image;
+        Image = _builder.Build(before.EndOffset + records.Length, 1, 1);
+        Replicas.OnMetadata(new MetadataDelta(before, Image) { IsFromSnapshot = PublishesSnapshots });
     }
 
     /// <summary>Appends records of 300 KB, three per segment.</summary>
@@ -317,9 +318,9 @@ internal sealed class MovesFixture : IDisposable
             }
         }
 
-        _image = _builder.Build(_image.EndOffset, 1, 1);
+        Image = _builder.Build(Image.EndOffset, 1, 1);
         HasStarted = false;
-        Replicas.Start(found, [], _image, () => HasStarted = true);
+        Replicas.Start(found, [], Image, () => HasStarted = true);
     }
 
     /// <summary>Shuts down as the broker does, closing every log in an online directory.</summary>
@@ -414,7 +415,7 @@ internal sealed class MovesFixture : IDisposable
 
     private void Decide(ReplicaAssignment assignment, Action<ErrorCode> response, ErrorCode error)
     {
-        if (error == ErrorCode.None && _image.Topics.Find(assignment.TopicId) is { } topic)
+        if (error == ErrorCode.None && Image.Topics.Find(assignment.TopicId) is { } topic)
         {
             var others = topic.Partitions[assignment.Partition].Directories.Skip(1);
             Publish(Records.Change(topic.Id, assignment.Partition, change => change.Directories = [assignment.DirectoryId, .. others]));
