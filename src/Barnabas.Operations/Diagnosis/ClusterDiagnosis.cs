@@ -81,7 +81,8 @@ internal sealed class ClusterDiagnosis(Admin admin)
         }
 
         // The remaining checks would time out on unreachable brokers. Without a controller, they would read outdated metadata.
-        if (hasController && unreachable.Count == 0 && !live.Exists(report => report.Status == ReportStatus.Closed))
+        var hasSilentBroker = live.Exists(report => report.Status is ReportStatus.Closed or ReportStatus.TimedOut);
+        if (hasController && unreachable.Count == 0 && !hasSilentBroker)
         {
             await foreach (var finding in RunOtherChecksAsync(cluster, reports, cancellationToken).ConfigureAwait(false))
             {

@@ -81,6 +81,11 @@ internal static class ConditionDiagnosis
                 {
                     IsOutage = true,
                 },
+                ReportStatus.TimedOut => Finding.Unknown(
+                    About,
+                    $"no report from {brokers}: {same.Key.Error}. Check for a paused or overloaded process, and run the command again. "
+                        + "Until then, the state of disks, topics and groups is unknown too"
+                ),
                 _ => Finding.Unknown(About, $"no report from {brokers}: {same.Key.Error}"),
             };
         }

@@ -24,7 +24,10 @@ internal enum ReportStatus
     /// <summary>The broker accepted the connection, and closed it without a response.</summary>
     Closed,
 
-    /// <summary>The broker is unreachable, too slow, or has failed in another way.</summary>
+    /// <summary>The broker has not responded in time.</summary>
+    TimedOut,
+
+    /// <summary>The broker is unreachable, or has failed in another way.</summary>
     Failed,
 }
 
@@ -41,7 +44,7 @@ internal sealed record ConditionReport(int BrokerId, ReportStatus Status, string
     public IReadOnlyList<ConditionKind> LimitedKinds { get; init; } = [];
 
     /// <summary>Whether the broker has sent a response, so that its process certainly runs.</summary>
-    public bool HasResponded => Status is not (ReportStatus.Closed or ReportStatus.Failed);
+    public bool HasResponded => Status is not (ReportStatus.Closed or ReportStatus.TimedOut or ReportStatus.Failed);
 
     /// <summary>
     /// Requests the conditions of brokers concurrently. Each request has a separate connection, because a client's pool does not reach
@@ -79,7 +82,7 @@ internal sealed record ConditionReport(int BrokerId, ReportStatus Status, string
         catch (OperationCanceledException)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return new(broker.Id, ReportStatus.Failed, $"no response within {timeout.TotalSeconds} s");
+            return new(broker.Id, ReportStatus.TimedOut, $"no response within {timeout.TotalSeconds} s");
         }
         catch (Exception error)
             when (error is IOException or SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })

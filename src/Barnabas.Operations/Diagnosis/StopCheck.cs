@@ -46,9 +46,16 @@ internal static class StopCheck
         IReadOnlyCollection<int> nodes,
         IEnumerable<TopicInfo> topics,
         Func<string, int> getMinIsr,
-        IEnumerable<ConditionReport> reports
+        IReadOnlyList<ConditionReport> reports
     )
     {
+        foreach (
+            var report in SelectRemaining(nodes, topics, reports).Where(each => each.LimitedKinds.Contains(ConditionKind.ReplicaDamaged))
+        )
+        {
+            yield return $"broker {report.BrokerId} has more damaged replicas than it can list";
+        }
+
         var damage = reports
             .SelectMany(report => report.GetCurrent(ConditionKind.ReplicaDamaged), (report, condition) => (report.BrokerId, condition))
             .ToLookup(each => (each.condition.Topic, each.condition.Partition), each => each.BrokerId);
@@ -79,23 +86,10 @@ internal static class StopCheck
         IReadOnlyCollection<int> nodes,
         IEnumerable<TopicInfo> topics,
         IEnumerable<ConditionReport> reports
-    )
-    {
-        var needed = topics
-            .SelectMany(topic => topic.Partitions)
-            .Where(partition => partition.Isr.Any(nodes.Contains))
-            .SelectMany(partition => partition.Isr.Except(nodes))
-            .ToHashSet();
-        return reports
-            .Where(report => needed.Contains(report.BrokerId))
-            .Select(report =>
-                !report.HasResponded ? $"cannot check broker {report.BrokerId} for damaged replicas: {report.Error}"
-                : report.LimitedKinds.Contains(ConditionKind.ReplicaDamaged)
-                    ? $"broker {report.BrokerId} has more damaged replicas than it can list"
-                : null
-            )
-            .FirstOrDefault(reason => reason is not null);
-    }
+    ) =>
+        SelectRemaining(nodes, topics, reports).FirstOrDefault(report => !report.HasResponded) is { } silent
+            ? $"cannot check broker {silent.BrokerId} for damaged replicas: {silent.Error}"
+            : null;
 
     /// <summary>
     /// Returns whether a problem would lessen if the other replicas and voters caught up. That of a single replica, for example, would not.
@@ -136,5 +130,19 @@ internal static class StopCheck
             : $"the controller quorum would lose its majority: "
                 + $"of the voters {string.Join(", ", voters.Select(voter => voter.Id).Order())}, "
                 + $"these would be down: {string.Join(", ", missing)}";
+    }
+
+    private static IEnumerable<ConditionReport> SelectRemaining(
+        IReadOnlyCollection<int> nodes,
+        IEnumerable<TopicInfo> topics,
+        IEnumerable<ConditionReport> reports
+    )
+    {
+        var needed = topics
+            .SelectMany(topic => topic.Partitions)
+            .Where(partition => partition.Isr.Any(nodes.Contains))
+            .SelectMany(partition => partition.Isr.Except(nodes))
+            .ToHashSet();
+        return reports.Where(report => needed.Contains(report.BrokerId));
     }
 }

@@ -172,6 +172,25 @@ public sealed class ConditionReportTests
         );
     }
 
+    [Fact]
+    public async Task Silent_broker_ends_the_checks_of_doctor_and_can_stop()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync();
+        Assert.Equal(0, (await InProcessCommands.RunAsync(["topic", "create", "t", "-b", cluster.BootstrapServers])).Code);
+        Array.ForEach([ApiKey.DescribeStatistics, ApiKey.DescribeLogDirs], key =>
+            cluster.GetFaults(2).Add(key, new() { Delay = TimeSpan.FromMinutes(5) }, int.MaxValue)
+        );
+        var doctor = await DiagnoseUntilAsync(cluster.BootstrapServers, result =>
+            result.Output.Contains("broker 2: no response within 4 s. Check for a paused")
+        );
+        Assert.DoesNotContain("the state of the disks is unknown", doctor.Output);
+
+        await UntilAsync(async () =>
+            await InProcessCommands.RunAsync(["cluster", "can-stop", "1", "-b", cluster.BootstrapServers]) is { Code: 2 } result
+            && result.Errors.Contains("cannot check broker 2")
+        );
+    }
+
     private static async Task<ShellResult> DiagnoseUntilAsync(string brokers, Predicate<ShellResult> condition)
     {
         ShellResult result = null!;

@@ -31,20 +31,19 @@ public sealed class DamagedReplicaStopTests
                     },
                 ],
             });
-        var problems = StopCheck.CheckDamage([node], [CreateTopic(isr)], _ => minIsr, reports).ToList();
+        var problems = StopCheck.CheckDamage([node], [CreateTopic(isr)], _ => minIsr, [.. reports]).ToList();
         Assert.Equal(expected is null ? 0 : 1, problems.Count);
         Assert.All(problems, problem => Assert.StartsWith($"t-0 would have {expected} intact in-sync replicas", problem));
     }
 
-    [Fact]
-    public void Missing_or_truncated_report_of_a_remaining_replica_is_unknown()
+    [Theory, InlineData(1, false), InlineData(2, true), InlineData(3, false)]
+    public void Truncated_report_prevents_the_stop_only_if_its_broker_has_a_remaining_replica(int broker, bool prevents)
     {
-        string? Find(ConditionReport report) => StopCheck.FindUnknownDamage([1], [CreateTopic("12")], [report]);
-        Assert.Contains("cannot check broker 2", Find(new(2, ReportStatus.Failed)));
-        Assert.Contains("more damaged replicas", Find(new(2, ReportStatus.Listed) { LimitedKinds = [ConditionKind.ReplicaDamaged] }));
-        Assert.Null(Find(new(1, ReportStatus.Failed)));
-        Assert.Null(Find(new(3, ReportStatus.Failed)));
-        Assert.Null(Find(new(2, ReportStatus.NotSupported)));
+        var report = new ConditionReport(broker, ReportStatus.Listed) { LimitedKinds = [ConditionKind.ReplicaDamaged] };
+        Assert.Equal(
+            prevents ? ["broker 2 has more damaged replicas than it can list"] : [],
+            StopCheck.CheckDamage([1], [CreateTopic("12")], _ => 1, [report])
+        );
     }
 
     private static List<int> Parse(string digits) => [.. digits.Select(digit => digit - '0')];
