@@ -62,16 +62,19 @@ internal sealed class Comparison(Options options, int lane = 0) : IDisposable
         }
 
         var others = Enumerable.Range(1, options.Parallelism - 1).Select(number => new Comparison(options, number)).ToList();
+        var running = others.ConvertAll(other =>
+            Task.Factory.StartNew(() => other.RunLane(waiting, failed, watch, Save), TaskCreationOptions.LongRunning)
+        );
         try
         {
-            var running = others.ConvertAll(other =>
-                Task.Factory.StartNew(() => other.RunLane(waiting, failed, watch, Save), TaskCreationOptions.LongRunning)
-            );
             RunLane(waiting, failed, watch, Save);
             Task.WhenAll(running).GetAwaiter().GetResult();
         }
         finally
         {
+            // A lane's folder contains mounted disks until its workload has ended.
+            waiting.Clear();
+            Task.WaitAny(Task.WhenAll(running));
             others.ForEach(other => other.Dispose());
         }
 

@@ -133,7 +133,7 @@ internal sealed class Options
     }
 
     /// <summary>Returns the heap of each of the peer's JVMs.</summary>
-    public int GetHeapMiB(BrokerSetup setup) => setup.MemoryLimitBytes > 0 ? setup.HeapMiB : HeapMiB ?? setup.HeapMiB;
+    public int GetHeapMiB(BrokerSetup setup) => setup.MemoryLimitBytes > 0 || setup.LimitsHeap ? setup.HeapMiB : HeapMiB ?? setup.HeapMiB;
 
     private RunConditions GetConditions(Workload workload) =>
         new(Scale, Rounds ?? workload.Rounds, Seconds, GetHeapMiB(workload.Setup), Settings)

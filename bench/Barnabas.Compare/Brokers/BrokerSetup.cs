@@ -25,6 +25,9 @@ internal sealed record BrokerSetup(string Group)
     /// <summary>The heap of each JVM.</summary>
     public int HeapMiB { get; init; } = 2048;
 
+    /// <summary>Whether Barnabas has the heap that it gets in a container of 256 MiB, and --kafka-heap does not apply.</summary>
+    public bool LimitsHeap { get; init; }
+
     /// <summary>The memory limit of each broker at scale 1, or 0 for none.</summary>
     public long MemoryLimitBytes { get; init; }
 
@@ -43,8 +46,8 @@ internal sealed record BrokerSetup(string Group)
     public BrokerSetup WithFsync() =>
         this with
         {
-            BarnabasSettings = "barnabas.flush.on.ack=true",
-            KafkaSettings = "log.flush.interval.messages=1",
+            BarnabasSettings = $"{BarnabasSettings} barnabas.flush.on.ack=true",
+            KafkaSettings = $"{KafkaSettings} log.flush.interval.messages=1",
         };
 
     /// <summary>Returns a setup whose brokers have 1 GiB of memory, including the page cache.</summary>

@@ -17,6 +17,11 @@ public final class Probe {
     private Probe() {}
 
     public static void main(String[] arguments) throws Exception {
+        // The end of the consumer's thread would count as a pause of the broker.
+        Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
         Map<String, Object> common = new HashMap<>(Map.of("bootstrap.servers", arguments[0]));
         if (!arguments[3].isEmpty()) {
             common.putAll(Map.of("security.protocol", "SSL", "ssl.truststore.type", "PEM", "ssl.truststore.location", arguments[3]));

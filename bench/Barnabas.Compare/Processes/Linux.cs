@@ -57,6 +57,20 @@ internal static unsafe partial class Linux
         _ = Advise(file, 0, 0, DontNeed);
     }
 
+    /// <summary>Reads a file with O_DIRECT, which neither adds pages to the page cache nor removes any.</summary>
+    public static byte[] ReadDirectly(string path)
+    {
+        var (page, direct) = (Environment.SystemPageSize, RuntimeInformation.OSArchitecture == Architecture.X64 ? 0x4000 : 0x10000);
+        using var file = new SafeFileHandle(OpenPath(path, direct), ownsHandle: true);
+        var length = file.IsInvalid ? throw new IOException($"cannot open {path}") : (int)RandomAccess.GetLength(file);
+        var buffer = new byte[length + (2 * page)];
+        fixed (byte* start = buffer)
+        {
+            var aligned = buffer.AsSpan((int)(-(nint)start & (page - 1)), ((length / page) + 1) * page);
+            return aligned[..RandomAccess.Read(file, aligned, 0)].ToArray();
+        }
+    }
+
     /// <summary>Returns how many bytes of a file are in the page cache, in whole pages.</summary>
     public static long GetCachedBytes(string path)
     {
@@ -107,7 +121,7 @@ internal static unsafe partial class Linux
     }
 
     /// <summary>Makes a request to the file system of a folder. Returns false if it fails.</summary>
-    public static bool TryControl(string folder, uint request, uint argument = 0)
+    public static bool TryControl(string folder, uint request, uint argument)
     {
         using var handle = new SafeFileHandle(OpenPath(folder, flags: 0), ownsHandle: true);
         return Control(handle, request, &argument) == 0;

@@ -51,13 +51,17 @@ internal static class OutageTables
     private static string? RenderTable(string header, IEnumerable<string> rows) =>
         rows.ToList() is [_, ..] list ? string.Join('\n', [header, .. list]) : null;
 
-    private static string Summarize(Run run) =>
-        StandardPauses
-            .Where(metric => run.Find(metric) is not null)
-            .MaxBy(metric => (run.Find(metric)!.IsLowerBound, run.Find(metric)!.Median))
-            is { } longest
-            ? string.Join("; ", [$"{FormatValue(longest, run.Find(longest)!)} s", .. ListHarm(run)])
-            : NotMeasured;
+    private static string Summarize(Run run)
+    {
+        if (StandardPauses.Select(run.Find).OfType<Samples>().ToList() is not [_, ..] pauses)
+        {
+            return NotMeasured;
+        }
+
+        // A pause that did not end can be shorter than another client's.
+        var longest = new Samples([pauses.Max(pause => pause.Median)]) { IsLowerBound = pauses.Exists(pause => pause.IsLowerBound) };
+        return string.Join("; ", [$"{FormatValue(StandardPauses[0], longest)} s", .. ListHarm(run)]);
+    }
 
     private static string DescribeDiagnosis(Run run) => run.Find(Metric.Diagnosed) is { } named ? (named.Min > 0 ? "Yes" : "No") : "";
 

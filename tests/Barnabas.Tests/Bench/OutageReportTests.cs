@@ -46,6 +46,13 @@ public sealed class OutageReportTests : IDisposable
     }
 
     [PeerFact(Need.Unix)]
+    public void Overview_has_the_longest_pause_although_a_shorter_one_did_not_end()
+    {
+        Publish("full-leader", "java_write_s=60 librdkafka_read_s=6+", "java_write_s=90+").Succeeded();
+        Assert.Contains("| One disk is full: leader | over 60 s | over 90 s |", Read(FullResults));
+    }
+
+    [PeerFact(Need.Unix)]
     public void Headline_states_both_figures_of_a_loss_without_a_ratio()
     {
         Publish("start", "start_ms=5", "start_ms=0", rounds: 3).Succeeded();

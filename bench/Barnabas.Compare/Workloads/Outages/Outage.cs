@@ -39,9 +39,6 @@ internal sealed record Outage(string Name, string Title, Func<LabCluster, Active
     /// <summary>Whether the victim restarts with damaged files, after which the preferred leaders are elected repeatedly.</summary>
     public bool DamagesFiles { get; init; }
 
-    /// <summary>Whether Barnabas has the heap that it gets in a container of 256 MiB.</summary>
-    public bool LimitsHeap { get; init; }
-
     /// <summary>Whether all nodes have the fault, so that the doctor may name any of them.</summary>
     public bool AffectsAll { get; init; }
 

@@ -145,8 +145,14 @@ internal static class OutageCatalog
         return new(() => sockets.ForEach(socket => socket.Dispose()));
     }
 
-    private static void ForEachSegment(string data, Action<string> damage, params string[] patterns) =>
-        Array.ForEach([.. patterns.SelectMany(pattern => FileDamage.ListSegments(data, pattern))], damage);
+    private static void ForEachSegment(string data, Action<string> damage, params string[] patterns)
+    {
+        foreach (var pattern in patterns)
+        {
+            var segments = FileDamage.ListSegments(data, pattern);
+            Array.ForEach(segments is [] ? throw new InvalidOperationException($"{pattern} has no records to damage") : segments, damage);
+        }
+    }
 
     private static Outage Damage(string name, string title, Action<string> changeData, bool crashes = false) =>
         new(name, title, cluster => Cause(() => cluster.RestartVictim(changeData, crashes)))
@@ -163,7 +169,6 @@ internal static class OutageCatalog
     {
         var outage = new Outage(name, title, begin)
         {
-            LimitsHeap = true,
             AffectsAll = true,
             TriesNewClients = true,
             MaxSeconds = 300,
@@ -172,15 +177,12 @@ internal static class OutageCatalog
         // By default, Kafka's cleaner would take half of this heap.
         return outage with
         {
-            Setup = outage.Setup with { HeapMiB = 256, KafkaSettings = $"log.cleaner.dedupe.buffer.size={16 << 20}" },
+            Setup = outage.Setup with { LimitsHeap = true, HeapMiB = 256, KafkaSettings = $"log.cleaner.dedupe.buffer.size={16 << 20}" },
         };
     }
 
     private static Outage WithTls(Outage outage) => outage with { Setup = outage.Setup with { UsesTls = true } };
 
     private static Outage WithFsync(Outage outage) =>
-        outage with
-        {
-            Setup = outage.Setup.WithFsync() with { BarnabasSettings = $"{outage.Setup.BarnabasSettings} barnabas.flush.on.ack=true" },
-        };
+        outage with { Setup = outage.Setup.WithFsync() };
 }

@@ -44,21 +44,20 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         }
     }
 
-    private static Task<T> RunOnThread<T>(Func<T> action) => Task.Factory.StartNew(action, TaskCreationOptions.LongRunning);
-
     private async Task MeasureAsync()
     {
         var history = await PrepareAsync();
         var doctor = plan.Barnabas is null
             ? null
             : new DoctorProbe(plan.Barnabas, _cluster, outage.AffectsAll ? _cluster.Nodes : [_cluster.Victim]);
+        await _cluster.RequireRolesAsync();
         AwaitExpiry();
 
         var start = ProbeLedger.Now;
         var fault = outage.Begin(_cluster);
         using var observation = new CancellationTokenSource();
         var diagnosis = Task.Factory.StartNew(() => doctor?.Watch(observation.Token), TaskCreationOptions.LongRunning);
-        var newClients = outage.TriesNewClients ? RunOnThread(() => WatchNewClients(observation.Token)) : null;
+        var newClients = outage.TriesNewClients ? Loads.Start(() => WatchNewClients(observation.Token)) : null;
         var repair = ObserveFault(fault, history, start);
         var end = ProbeLedger.Now;
         await observation.CancelAsync();
@@ -73,7 +72,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         _results.AddRange(repair is null ? [] : await repair);
         _results.AddRange(newClients is null ? [] : Metric.NewClients.ToValues(await newClients));
         var hasResumed = _probes.All(probe => probe.Ledger.HasServedSince(end - HealthySeconds));
-        await (fault.Activity is { IsFaulted: true } ? fault.Activity : diagnosis);
+        await (fault.Activity is { IsFaulted: true } ? fault.Activity : Task.CompletedTask);
         fault.End?.Invoke();
         if (!hasResumed && fault.End is not null)
         {
@@ -85,6 +84,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         CountRecords(history, hasResumed);
         if (doctor is not null)
         {
+            await diagnosis;
             doctor.Examine();
             _results.Add((Metric.Diagnosed, doctor.Naming is null ? 0 : 1));
             Console.WriteLine($"{NotePrefix}doctor: {doctor.Naming ?? "no new finding names the node"}");
@@ -104,7 +104,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
             _ = ElectUntilAsync(effective + outage.MaxSeconds);
         }
 
-        var repair = history is null ? null : RunOnThread(() => WatchRepair(history, launched, effective));
+        var repair = history is null ? null : Loads.Start(() => WatchRepair(history, launched, effective));
         var activities = Task.WhenAll(fault.Activity ?? Task.CompletedTask, repair ?? Task.CompletedTask);
         Observe(effective + outage.MaxSeconds - ProbeLedger.Now, () =>
             ProbeLedger.Now > effective + outage.MinSeconds && activities.IsCompleted && AreHealthy()

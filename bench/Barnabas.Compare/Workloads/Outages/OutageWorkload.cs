@@ -50,10 +50,12 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender)
     {
+        // The kernel lists mount points without symbolic links.
         var folder = Directory.CreateDirectory(Path.Combine(contender.Broker.Folder, "outage")).FullName;
+        ChildProcess.Run(["realpath", "."], folder, onLine: path => folder = path);
         LoopDisk[] disks = [.. contender.Nodes.Select(node => new LoopDisk(Path.Combine(folder, $"disk-{node.Id}")))];
         var commands = contender.Commands;
-        if (outage.LimitsHeap && !contender.IsPeer)
+        if (Setup.LimitsHeap && !contender.IsPeer)
         {
             commands = commands with { Server = ["env", $"DOTNET_GCHeapHardLimit={192 << 20:X}", .. commands.Server] };
         }
@@ -80,7 +82,7 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
         }
         finally
         {
-            Array.ForEach(disks, disk => disk.Delete());
+            LoopDisk.DeleteAll(disks);
             Directory.Delete(folder, recursive: true);
         }
     }

@@ -29,19 +29,6 @@ internal static class FileDamage
         Linux.Evict(segment);
     }
 
-    /// <summary>Reads a file, and does not leave it in the page cache, which would change what the broker's own reads find there.</summary>
-    public static byte[] Peek(string segment)
-    {
-        var wasCached = Linux.GetCachedBytes(segment) > 0;
-        var bytes = File.ReadAllBytes(segment);
-        if (!wasCached)
-        {
-            Linux.Evict(segment);
-        }
-
-        return bytes;
-    }
-
     /// <summary>Removes the second half of a segment.</summary>
     public static void Halve(string segment)
     {

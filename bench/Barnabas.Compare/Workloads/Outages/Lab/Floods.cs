@@ -28,8 +28,8 @@ internal static class Floods
         {
             sockets.Add(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
 
-            // A node without descriptors accepts nothing, and its backlog fills.
-            _ = sockets[^1].ConnectAsync(IPAddress.Parse(node.Host), node.Port).Wait(1);
+            // A node without descriptors accepts nothing, and its backlog fills. One that has exited refuses the connection.
+            Task.WaitAny([sockets[^1].ConnectAsync(IPAddress.Parse(node.Host), node.Port)], millisecondsTimeout: 1);
         }
 
         return sockets;
@@ -82,14 +82,11 @@ internal static class Floods
         async Task RunAsync()
         {
             await cluster.CreateTopicAsync(Topic, Enumerable.Range(0, Partitions).Select(i => cluster.Nodes[i % cluster.Nodes.Length]));
-            await Task.WhenAll(
-                from node in cluster.Nodes
-                from connection in Enumerable.Range(0, ConnectionsPerNode)
-                select Task.Factory.StartNew(() => Run(node), TaskCreationOptions.LongRunning)
-            );
+            var nodes = cluster.Nodes;
+            await Loads.Start(() => Loads.RunAll(nodes.Length * ConnectionsPerNode, number => Run(nodes[number % nodes.Length])));
         }
 
-        void Run(BenchBroker node)
+        long Run(BenchBroker node)
         {
             for (; Continues(); Thread.Sleep(1000))
             {
@@ -107,6 +104,8 @@ internal static class Floods
                     // The node has closed the connection, or has exited and will be restarted.
                 }
             }
+
+            return 0;
         }
     }
 

@@ -103,8 +103,18 @@ internal sealed class LabCluster
         return $"{prefix}-{number}";
     }
 
+    /// <summary>Fails if the active controller or a leader has moved, because a fault would then hit a node in another role.</summary>
+    public async Task RequireRolesAsync()
+    {
+        var partitions = (await Admin.Topics.ListAsync()).SelectMany(topic => topic.Partitions);
+        if ((await Admin.Quorum.DescribeAsync()).Leader != Controller.Id || partitions.Any(each => each.Leader != each.Replicas[0]))
+        {
+            throw new InvalidOperationException("the active controller or a leader has moved before the fault. Lower --parallel");
+        }
+    }
+
     /// <summary>Stops the victim, changes its files, and starts it.</summary>
-    public void RestartVictim(Action<string> changeData, bool crashes = false)
+    public void RestartVictim(Action<string> changeData, bool crashes)
     {
         if (crashes)
         {

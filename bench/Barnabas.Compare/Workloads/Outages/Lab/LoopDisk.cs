@@ -22,6 +22,16 @@ internal sealed record LoopDisk(string Folder)
     // On an ordinary folder, a request would reach the file system of the machine.
     private bool IsMounted => DriveInfo.GetDrives().Any(drive => drive.Name == Folder);
 
+    /// <summary>Unmounts and deletes file systems, in any state. A failure does not keep the others mounted.</summary>
+    public static void DeleteAll(LoopDisk[] disks)
+    {
+        Array.ForEach(disks, disk => disk.Thaw());
+        if (Array.FindAll(disks, disk => !disk.TryDelete()) is [_, ..] mounted)
+        {
+            throw new IOException($"cannot unmount {string.Join(", ", mounted.Select(disk => disk.Folder))}");
+        }
+    }
+
     /// <exception cref="NotSupportedException">This user or machine cannot mount it.</exception>
     public void Create()
     {
@@ -33,7 +43,7 @@ internal sealed record LoopDisk(string Folder)
 
         if (!TryRun("mkfs.ext4", "-q", "-F", "-m", "0", Image) || !TryRun("mount", "-o", "loop", Image, Folder))
         {
-            throw new NotSupportedException("mounting a loop device needs root, mkfs.ext4 and mount.");
+            throw new NotSupportedException("mounting a loop device needs root, mkfs.ext4, mount and a free loop device.");
         }
     }
 
@@ -58,22 +68,22 @@ internal sealed record LoopDisk(string Folder)
             var fits = new DriveInfo(Folder).AvailableFreeSpace - bytes >= freeBytes;
             bytes /= fits && TryRun("fallocate", "-l", $"{bytes}", Path.Combine(Ballast, $"{number}")) ? 1 : 2;
         }
+
+        Require(new DriveInfo(Folder).AvailableFreeSpace < freeBytes + (1 << 20), "fill");
     }
 
     public void FreeSpace() => Directory.Delete(Ballast, recursive: true);
 
-    /// <summary>Unmounts and deletes the file system, in any state.</summary>
-    public void Delete()
+    private bool TryDelete()
     {
-        // A killed process that waits for a frozen disk exits only now, so the first attempts can find the disk busy.
-        Thaw();
+        // A killed process that waits for a frozen disk exits only after the thaw, so the first attempts can find the disk busy.
         for (var attempt = 0; attempt < 100 && IsMounted && !TryRun("umount", Folder); attempt++)
         {
             Thread.Sleep(100);
         }
 
-        Require(!IsMounted, "unmount");
         File.Delete(Image);
+        return !IsMounted;
     }
 
     // Unlike a ChildProcess, this also runs after an interruption.

@@ -29,12 +29,12 @@ internal sealed class DoctorProbe
     /// <summary>The first finding that has named a culprit, or null.</summary>
     public string? Naming { get; private set; }
 
-    /// <summary>Examines the cluster regularly, and once more when the observation has ended.</summary>
+    /// <summary>Examines the cluster regularly, until the observation ends.</summary>
     public void Watch(CancellationToken observation)
     {
-        for (var hasEnded = false; Naming is null && !hasEnded; Examine())
+        while (Naming is null && !observation.WaitHandle.WaitOne(TimeSpan.FromSeconds(IntervalSeconds)))
         {
-            hasEnded = observation.WaitHandle.WaitOne(TimeSpan.FromSeconds(IntervalSeconds));
+            Examine();
         }
     }
 

@@ -8,7 +8,8 @@ internal sealed class DotNetProbe() : Probe("dotnet", Metric.DotNetWrites, Metri
     /// <inheritdoc/>
     protected override Action<int, string> Connect(Endpoint endpoint, string group)
     {
-        _ = ConsumeAsync(endpoint, group);
+        // An unexpected exception must end the round, or it would count as a pause of the broker.
+        RunInBackground(() => ConsumeAsync(endpoint, group).GetAwaiter().GetResult());
         var producer = new Producer<string?, string>(
             new()
             {

@@ -10,7 +10,17 @@ internal sealed class JavaProbe(string folder, string[] java) : Probe("java", Me
     {
         string[] arguments = [endpoint.Servers, Topic, group, endpoint.CaFile ?? ""];
         var process = new ChildProcess([.. java, "-Xmx256m", "-XX:TieredStopAtLevel=1", "Probe", .. arguments], folder, OnLine);
-        return (partition, value) => process.Input.WriteLine($"{partition} {value}");
+        return (partition, value) =>
+        {
+            try
+            {
+                process.Input.WriteLine($"{partition} {value}");
+            }
+            catch (IOException error)
+            {
+                throw new IOException($"the Java probe has exited:\n{process.RecentOutput}", error);
+            }
+        };
     }
 
     private void OnLine(string line)

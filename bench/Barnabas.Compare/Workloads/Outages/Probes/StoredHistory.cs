@@ -44,7 +44,8 @@ internal sealed class StoredHistory(LabCluster cluster)
             .Where(path => File.GetLastWriteTimeUtc(path) > time)
             .Sum(path => new FileInfo(path).Length);
 
-    private static byte[] ReadLog(BenchBroker node) => [.. FileDamage.ListSegments(node.Data, Folder).SelectMany(FileDamage.Peek)];
+    // Whether a broker verifies a batch depends on the page cache, so this observer must not change it.
+    private static byte[] ReadLog(BenchBroker node) => [.. FileDamage.ListSegments(node.Data, Folder).SelectMany(Linux.ReadDirectly)];
 
     private bool IsIntact(BenchBroker node)
     {
@@ -52,7 +53,7 @@ internal sealed class StoredHistory(LabCluster cluster)
         {
             // The pattern omits folders that a broker has set aside under a longer name.
             var internalLogs = FileDamage.ListSegments(node.Data, "__*-?").Concat(FileDamage.ListSegments(node.Data, "__*-??"));
-            return ReadLog(node).AsSpan().SequenceEqual(_log) && internalLogs.All(path => Checksums.AreValid(FileDamage.Peek(path)));
+            return ReadLog(node).AsSpan().SequenceEqual(_log) && internalLogs.All(path => Checksums.AreValid(Linux.ReadDirectly(path)));
         }
         catch (IOException)
         {
