@@ -22,7 +22,8 @@ internal sealed class Options
               --only NAME,...     run these workloads, sections or suites, or "all" (default: cluster,node,start)
               --rounds N          the number of measured runs of each workload on each broker (default: 3 for most workloads)
               --seconds N         the measured time of a round (default: {DefaultSeconds}, times any scale below 1)
-              --scale FACTOR      multiplies amounts of data, large numbers of partitions, and the Java clients' rates (default: 1)
+              --scale FACTOR      multiplies amounts of data, large numbers of partitions, the Java clients' rates, and the hour of
+                                  the workload "saturation" (default: 1)
               --warm-up SECONDS   the limit for each warm-up of Kafka and of the Java clients, which ends earlier when the JVM is warm;
                                   0 omits the warm-up of all brokers (default: 180)
               --kafka-heap MIB    the heap of each Kafka node without a memory limit (default: 1024 to 4096, by workload)

@@ -52,6 +52,9 @@ internal sealed class BenchBroker : IDisposable
     /// <summary>The time of the last start, on the clock of <see cref="Linux.NowNs"/>.</summary>
     public long LaunchedNs { get; private set; }
 
+    /// <summary>The file that receives the output from the next start, or null for none.</summary>
+    public string? LogFile { get; set; }
+
     /// <summary>The last lines that the broker has printed.</summary>
     public string RecentOutput => _process?.RecentOutput ?? "";
 
@@ -108,7 +111,8 @@ internal sealed class BenchBroker : IDisposable
         // If the start fails, the field must not keep the disposed process.
         _process = null;
         LaunchedNs = Linux.NowNs;
-        _process = new ChildProcess([.. _place?.Launcher ?? [], .. _program.Server, Properties], Folder, mayExit: _place is not null);
+        string[] command = [.. _place?.Launcher ?? [], .. _program.Server, Properties];
+        _process = new ChildProcess(command, Folder, mayExit: _place is not null, logFile: LogFile);
     }
 
     /// <exception cref="InvalidOperationException">The broker did not start.</exception>

@@ -147,20 +147,21 @@ internal sealed class LoadClient : IDisposable
         EnsureSuccess(Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
     }
 
-    public void SetConfig(sbyte resourceType, string name, string key, string value)
+    /// <summary>Sets a key, or restores its default if the value is null.</summary>
+    public void SetConfig(sbyte resourceType, string name, string key, string? value)
     {
         var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
         {
             ResourceType = resourceType,
             ResourceName = name,
-            Configs = [new() { Name = key, Value = value }],
+            Configs = [new() { Name = key, Value = value, ConfigOperation = (sbyte)(value is null ? 1 : 0) }],
         };
         var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
         EnsureSuccess(Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode);
     }
 
-    /// <summary>Produces one batch with acks=all.</summary>
-    public void Produce(string topic, int partition, byte[] batch)
+    /// <summary>Produces one batch with acks=all, and returns its offset.</summary>
+    public long Produce(string topic, int partition, byte[] batch)
     {
         var request = new ProduceRequest
         {
@@ -168,7 +169,9 @@ internal sealed class LoadClient : IDisposable
             TimeoutMs = 60_000,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
-        EnsureSuccess(Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);
+        var response = Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0];
+        EnsureSuccess(response.ErrorCode);
+        return response.BaseOffset;
     }
 
     /// <summary>Creates a batch of 1 kB records whose keys are drawn from the given number of distinct keys.</summary>

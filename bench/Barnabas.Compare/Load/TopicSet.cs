@@ -19,6 +19,9 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
     /// <summary>Whether the end offsets are the last stable offsets.</summary>
     public bool ReadsCommitted { get; init; }
 
+    /// <summary>The replicas of every partition, or null if the controller places them.</summary>
+    public List<int>? Replicas { get; init; }
+
     /// <summary>Returns topics of up to 100 partitions that have about this many partitions together.</summary>
     public static TopicSet WithPartitions(string prefix, int partitions) =>
         new(prefix, Math.Max(1, partitions / UsualPartitionsPerTopic), Math.Min(partitions, UsualPartitionsPerTopic));
@@ -39,8 +42,13 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
                     .. names.Select(name => new CreateTopicsRequest.CreatableTopic
                     {
                         Name = name,
-                        NumPartitions = PartitionsPerTopic,
+                        NumPartitions = Replicas is null ? PartitionsPerTopic : -1,
                         ReplicationFactor = -1,
+                        Assignments =
+                        [
+                            .. from index in Enumerable.Range(0, Replicas is null ? 0 : PartitionsPerTopic)
+                            select new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = Replicas! },
+                        ],
                     }),
                 ],
             };

@@ -16,6 +16,7 @@ internal sealed class ChildProcess : IDisposable
     private static readonly List<ChildProcess> All = [];
 
     private readonly Process _process;
+    private readonly string? _logFile;
     private readonly Queue<string> _output = new();
 
     // The first error that has left the queue, and the next line, in which a JVM names the exception. Later errors are often its effects.
@@ -26,9 +27,10 @@ internal sealed class ChildProcess : IDisposable
     /// <param name="folder">The working directory.</param>
     /// <param name="onLine">Receives the standard output on another thread. Without it, the output joins the error messages.</param>
     /// <param name="mayExit">False for a server, whose exit fails the workload.</param>
-    public ChildProcess(string[] command, string folder, Action<string>? onLine = null, bool mayExit = false)
+    /// <param name="logFile">The file to which the error messages are appended, or null to keep only the last ones.</param>
+    public ChildProcess(string[] command, string folder, Action<string>? onLine = null, bool mayExit = false, string? logFile = null)
     {
-        _mayExit = mayExit;
+        (_mayExit, _logFile) = (mayExit, logFile);
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,
@@ -85,13 +87,13 @@ internal sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Like <see cref="Run"/>, but then kills the processes that the command has left behind, as it does if it crashes.</summary>
-    public static void RunInSession(string[] command, string folder, Action<string> onLine)
+    public static void RunInSession(string[] command, string folder, Action<string> onLine, double limitSeconds)
     {
         using var process = new ChildProcess(["setsid", .. command], folder, onLine, mayExit: true);
         var group = process.Id;
         try
         {
-            if (process.WaitForExit() != 0)
+            if (process.WaitForExit(limitSeconds) != 0)
             {
                 throw process.DescribeExit();
             }
@@ -135,6 +137,9 @@ internal sealed class ChildProcess : IDisposable
     /// <summary>Returns the highest resident memory since the start, in MiB.</summary>
     public double PeakResidentMiB() => ReadStatusMiB("VmHWM:");
 
+    /// <summary>Returns how much the process has read from storage rather than from the page cache, in MiB.</summary>
+    public double DiskReadMiB() => ReadField("io", "read_bytes:") / (1 << 20);
+
     public void Suspend() => Signal(StopSignal);
 
     public void Resume() => Signal(ContinueSignal);
@@ -159,12 +164,12 @@ internal sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Closes the input, waits for the exit and for all output, and returns the exit code.</summary>
-    public int WaitForExit()
+    public int WaitForExit(double limitSeconds = Wait.LimitSeconds)
     {
         Input.Close();
-        if (!_process.WaitForExit(TimeSpan.FromSeconds(Wait.LimitSeconds)))
+        if (!_process.WaitForExit(TimeSpan.FromSeconds(limitSeconds)))
         {
-            throw new InvalidOperationException($"{_process.StartInfo.FileName} did not exit within {Wait.LimitSeconds} s");
+            throw new InvalidOperationException($"{_process.StartInfo.FileName} did not exit within {limitSeconds} s");
         }
 
         _process.WaitForExit();
@@ -221,6 +226,11 @@ internal sealed class ChildProcess : IDisposable
     {
         lock (_output)
         {
+            if (_logFile is not null)
+            {
+                File.AppendAllLines(_logFile, [line]);
+            }
+
             _output.Enqueue(line[..Math.Min(line.Length, MaxLineLength)]);
             if (_output.Count > MaxOutputLines)
             {
@@ -233,9 +243,11 @@ internal sealed class ChildProcess : IDisposable
         }
     }
 
-    private double ReadStatusMiB(string field)
+    private double ReadStatusMiB(string field) => ReadField("status", field) / 1024;
+
+    private double ReadField(string file, string field)
     {
-        var line = File.ReadLines($"/proc/{Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal));
-        return double.Parse(line.AsSpan()[field.Length..^"kB".Length], provider: null) / 1024;
+        var line = File.ReadLines($"/proc/{Id}/{file}").First(line => line.StartsWith(field, StringComparison.Ordinal));
+        return double.Parse(line.AsSpan(field.Length).TrimEnd("kB"), provider: null);
     }
 }

@@ -96,6 +96,14 @@ internal static unsafe partial class Linux
             ? time.Seconds + (time.Nanoseconds / 1e9)
             : throw new InvalidOperationException("the measured process has exited");
 
+    /// <summary>Returns the time that all cores have spent idle or waiting for I/O, and their total time.</summary>
+    public static (long Idle, long Total) GetCoreTicks()
+    {
+        var fields = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var ticks = Array.ConvertAll(fields[1..9], field => long.Parse(field, provider: null));
+        return (ticks[3] + ticks[4], ticks.Sum());
+    }
+
     /// <summary>Returns a function that reads the CPU seconds of a process's current threads whose names contain a text.</summary>
     public static Func<double> CreateThreadClock(int process, string name)
     {

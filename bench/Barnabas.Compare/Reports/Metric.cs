@@ -100,6 +100,22 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric DamagedReplicas = new("damaged_replicas", "Replicas that stay damaged", "");
     public static readonly Metric Exits = new("exits", "Exits of nodes", "");
     public static readonly Metric Diagnosed = new("diagnosed", "Doctor names the node", "", IsHigherBetter: true);
+    public static readonly Metric FailedRequests = new("failed_requests", "Failed requests of the bulk load", "");
+    public static readonly Metric Demotions = new("demotions", "Demotions", "");
+    public static readonly Metric LeaderChanges = new("leader_changes", "Leader changes", "");
+    public static readonly Metric IsrShrinks = new("isr_shrinks", "ISR shrinks", "");
+    public static readonly Metric Elections = new("elections", "Controller elections", "");
+    public static readonly Metric Stalls = new("stalls", "Stalls", "", IsHigherBetter: null);
+    public static readonly Metric LongestStall = new("max_stall_s", "Longest stall", " s", IsHigherBetter: null);
+    public static readonly Metric CoreUse = new("cores_busy_percent", "Utilization of all cores", "%", IsHigherBetter: null);
+    public static readonly Metric DiskUse = new("disk_busy_percent", "Utilization of the least busy disk", "%", IsHigherBetter: null);
+    public static readonly Metric ProduceUnscrubbed = new("produce_off_p99_ms", "Produce p99, scrubber off", " ms");
+    public static readonly Metric ProduceScrubbed = new("produce_on_p99_ms", "Produce p99, scrubber on", " ms");
+    public static readonly Metric ProduceScrubFactor = new("produce_on_factor", "Produce p99, on relative to off", "×");
+    public static readonly Metric DeliveryUnscrubbed = new("off_p99_ms", "End-to-end p99, scrubber off", " ms");
+    public static readonly Metric DeliveryScrubbed = new("on_p99_ms", "End-to-end p99, scrubber on", " ms");
+    public static readonly Metric DeliveryScrubFactor = new("on_factor", "End-to-end p99, on relative to off", "×");
+    public static readonly Metric ScrubRate = new("scrub_mib_per_s", "Rate of the slowest scrubber", " MiB/s", IsHigherBetter: null);
 
     /// <summary>All metrics, in the order of their declarations, in which tables list them.</summary>
     public static Metric[] All { get; } =

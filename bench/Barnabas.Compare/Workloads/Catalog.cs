@@ -14,6 +14,7 @@ internal static class Catalog
         .. EncodedCatalog.Sections,
         .. FeatureCatalog.Sections,
         .. OutageCatalog.Sections,
+        new(Section.Endurance, Saturation.Name, [new SaturationWorkload()]),
     ];
 
     public static IReadOnlyList<Workload> All { get; } = [.. Sections.SelectMany(section => section.Workloads)];

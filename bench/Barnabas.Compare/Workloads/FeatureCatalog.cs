@@ -10,7 +10,7 @@ using Barnabas.Compare.Workloads.Tools;
 
 namespace Barnabas.Compare.Workloads;
 
-/// <summary>The workloads of individual features, on one node. Immutable.</summary>
+/// <summary>The workloads of individual features. Immutable.</summary>
 internal static class FeatureCatalog
 {
     private static readonly BrokerSetup Fresh = new("fresh") { IsStarted = false, Peer = null };
@@ -55,6 +55,7 @@ internal static class FeatureCatalog
             new Scenario("cleaner-1000", "1,000 requests/s during compaction", Fresh, contender => CleanerLatency.Run(contender, 1000)),
             new Scenario("cleaner-5000", "5,000 requests/s during compaction", Fresh, contender => CleanerLatency.Run(contender, 5000))
         ),
+        Create("scrubber", new ScrubberWorkload()),
         Create(
             "schedules",
             new Scenario("lateness", "Release 5,000 records/s", Fresh, LatenessScenario.Run),

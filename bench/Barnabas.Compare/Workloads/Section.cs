@@ -11,8 +11,9 @@ internal sealed record Section(string Suite, string Name, Workload[] Workloads)
         Node = "node",
         Encoded = "encoded",
         Features = "features",
-        Outages = "outages";
+        Outages = "outages",
+        Endurance = "endurance";
 
     /// <summary>Whether the load comes from Kafka's Java clients.</summary>
-    public bool UsesJavaClients => Suite is Cluster or Node or Outages;
+    public bool UsesJavaClients => Suite is Cluster or Node or Outages or Endurance;
 }

@@ -83,7 +83,7 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <exception cref="NotSupportedException">The file system keeps them in memory.</exception>
     protected static void Evict(Contender contender, TopicSet topics)
     {
-        Array.ForEach(topics.ListSegments(contender.Broker), Linux.Evict);
+        Array.ForEach([.. contender.Nodes.SelectMany(topics.ListSegments)], Linux.Evict);
         if (GetCachedShare(contender, topics) > 0.5)
         {
             throw new NotSupportedException("the file system keeps the data in memory. Pass --data with a directory on a disk.");
@@ -93,7 +93,7 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <summary>Returns the share of the topics' segments that is in the page cache, from 0 to 1.</summary>
     protected static double GetCachedShare(Contender contender, TopicSet topics)
     {
-        var segments = topics.ListSegments(contender.Broker);
+        var segments = contender.Nodes.SelectMany(topics.ListSegments).ToList();
         return Math.Min(1, (double)segments.Sum(Linux.GetCachedBytes) / Math.Max(1, segments.Sum(path => new FileInfo(path).Length)));
     }
 }

@@ -39,6 +39,9 @@ internal sealed record Outage(string Name, string Title, Func<LabCluster, Active
     /// <summary>Whether the victim restarts with damaged files, after which the preferred leaders are elected repeatedly.</summary>
     public bool DamagesFiles { get; init; }
 
+    /// <summary>False if the cluster is healthy, so that the doctor has no node to name.</summary>
+    public bool IsFault { get; init; } = true;
+
     /// <summary>Whether all nodes have the fault, so that the doctor may name any of them.</summary>
     public bool AffectsAll { get; init; }
 

@@ -6,7 +6,7 @@ namespace Barnabas.Compare.Workloads.Outages;
 /// <summary>The outages. bench/README.md describes them. Immutable.</summary>
 internal static class OutageCatalog
 {
-    private const string MetadataLog = "__cluster_metadata-0";
+    public const string MetadataLog = "__cluster_metadata-0";
 
     private static readonly Outage[] Disks =
     [
@@ -85,8 +85,8 @@ internal static class OutageCatalog
     public static Section[] Sections { get; } =
     [Create("disk-outages", Disks), Create("link-outages", Links), Create("file-outages", Files), Create("client-outages", Clients)];
 
-    public static Outage Find(string name) =>
-        new[] { Disks, Links, Files, Clients }.SelectMany(each => each).Single(each => each.Name == name);
+    public static Outage Find(string name, double scale) =>
+        new[] { Disks, Links, Files, Clients, [Saturation.Create(scale)] }.SelectMany(each => each).Single(each => each.Name == name);
 
     private static Section Create(string name, Outage[] outages) =>
         new(Section.Outages, name, [.. outages.Select(outage => new OutageWorkload(outage))]);

@@ -33,7 +33,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
         var plan = JsonSerializer.Deserialize<OutagePlan>(json)!;
         try
         {
-            var round = new OutageRound(plan, OutageCatalog.Find(plan.Outage));
+            var round = new OutageRound(plan, OutageCatalog.Find(plan.Outage, plan.Scale));
             await round.MeasureAsync();
             round._results.ForEach(result => Console.WriteLine($"{result.Metric.Key} {result.Value}"));
         }
@@ -47,7 +47,7 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
     private async Task MeasureAsync()
     {
         var history = await PrepareAsync();
-        var doctor = plan.Barnabas is null
+        var doctor = plan.Barnabas is null || !outage.IsFault
             ? null
             : new DoctorProbe(plan.Barnabas, _cluster, outage.AffectsAll ? _cluster.Nodes : [_cluster.Victim]);
         await _cluster.RequireRolesAsync();

@@ -12,6 +12,8 @@ namespace Barnabas.Compare.Workloads.Outages;
 /// <param name="Java">The command of a JVM for the probe.</param>
 /// <param name="ClassFolder">The folder with the compiled probe.</param>
 /// <param name="Barnabas">The executable whose doctor examines the cluster, or null for a cluster of Kafka.</param>
+/// <param name="Scale">The factor for the duration of a <see cref="Saturation"/>.</param>
+/// <param name="LogFolder">The folder for the output of the nodes, or null to discard it.</param>
 internal sealed record OutagePlan(
     string Outage,
     BrokerProgram Commands,
@@ -20,14 +22,16 @@ internal sealed record OutagePlan(
     LoopDisk[] Disks,
     string[] Java,
     string ClassFolder,
-    string? Barnabas
+    string? Barnabas,
+    double Scale,
+    string? LogFolder
 );
 
 /// <summary>
 /// Runs an <see cref="OutageRound"/> in a process with a new network namespace. This process owns the disks, so that it can thaw them
 /// after it has killed that one. Immutable.
 /// </summary>
-internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outage.Title, outage.Setup)
+internal class OutageWorkload(Outage outage) : Workload(outage.Name, outage.Title, outage.Setup)
 {
     /// <inheritdoc/>
     public override bool NeedsWarmUp => false;
@@ -48,7 +52,9 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => LoopDisk.SizeBytes;
 
     /// <inheritdoc/>
-    public override (Metric, double)[] Run(Contender contender)
+    public override (Metric, double)[] Run(Contender contender) => Run(contender, logFolder: null);
+
+    protected (Metric Metric, double Value)[] Run(Contender contender, string? logFolder)
     {
         // The kernel lists mount points without symbolic links.
         var folder = Directory.CreateDirectory(Path.Combine(contender.Broker.Folder, "outage")).FullName;
@@ -69,10 +75,11 @@ internal sealed class OutageWorkload(Outage outage) : Workload(outage.Name, outa
         {
             Array.ForEach(disks, disk => disk.Create());
             var (classes, barnabas) = (contender.Broker.Folder, contender.IsPeer ? null : contender.Program);
-            var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, JavaClients.Compile(classes), classes, barnabas);
+            var (java, scale) = (JavaClients.Compile(classes), contender.Scale);
+            var plan = new OutagePlan(Name, commands, contender.Settings, folder, disks, java, classes, barnabas, scale, logFolder);
             string[] round = ["dotnet", typeof(OutageRound).Assembly.Location, OutageRound.Command, JsonSerializer.Serialize(plan)];
-            var output = new List<string>();
-            ChildProcess.RunInSession(["unshare", "--net", .. round], folder, output.Add);
+            var (output, limitSeconds) = (new List<string>(), OutageCatalog.Find(Name, scale).MaxSeconds + Wait.LimitSeconds);
+            ChildProcess.RunInSession(["unshare", "--net", .. round], folder, output.Add, limitSeconds);
 
             var notes = output.FindAll(line => line.StartsWith(OutageRound.NotePrefix, StringComparison.Ordinal));
             notes.ForEach(note => Console.Error.WriteLine($"          {Name}: {note[OutageRound.NotePrefix.Length..]}"));

@@ -24,6 +24,7 @@ internal sealed class LabCluster
         foreach (var node in Nodes)
         {
             node.Configure($"{(outage.HasMetadataDisk ? $"metadata.log.dir={plan.Folder}/metadata-{node.Id}" : "")} {plan.Settings}");
+            node.LogFile = LogFolder is null ? null : Path.Combine(LogFolder, $"node-{node.Id}.log");
         }
 
         _usesTls = outage.Setup.UsesTls;
@@ -59,6 +60,9 @@ internal sealed class LabCluster
     public LoopDisk Disk => Disks[Victim.Id - 1];
 
     public LoopDisk[] Disks => _plan.Disks;
+
+    /// <summary>The folder for the output of the nodes, or null if it is discarded.</summary>
+    public string? LogFolder => _plan.LogFolder;
 
     /// <summary>The time at which the victim started with damaged files.</summary>
     public DateTime DamagedAt { get; private set; }

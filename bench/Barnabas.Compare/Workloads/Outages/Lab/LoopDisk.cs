@@ -47,6 +47,15 @@ internal sealed record LoopDisk(string Folder)
         }
     }
 
+    /// <summary>Returns the time for which the loop device has had requests in progress.</summary>
+    public double GetBusySeconds()
+    {
+        string device = "";
+        ChildProcess.Run(["mountpoint", "--fs-devno", Folder], Path.GetDirectoryName(Folder)!, onLine: line => device = line);
+        var fields = File.ReadAllText($"/sys/dev/block/{device}/stat").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return double.Parse(fields[9], provider: null) / 1000;
+    }
+
     /// <summary>Blocks all writes.</summary>
     public void Freeze() => Require(TryControl(FreezeRequest), "freeze");
 
