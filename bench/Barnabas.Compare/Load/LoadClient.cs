@@ -154,7 +154,15 @@ internal sealed class LoadClient : IDisposable
         {
             ResourceType = resourceType,
             ResourceName = name,
-            Configs = [new() { Name = key, Value = value, ConfigOperation = (sbyte)(value is null ? 1 : 0) }],
+            Configs =
+            [
+                new()
+                {
+                    Name = key,
+                    Value = value,
+                    ConfigOperation = (sbyte)(value is null ? 1 : 0),
+                },
+            ],
         };
         var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
         EnsureSuccess(Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode);

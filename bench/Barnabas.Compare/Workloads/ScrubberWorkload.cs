@@ -5,7 +5,16 @@ namespace Barnabas.Compare.Workloads;
 /// image from the page cache. Owned by the main thread.
 /// </summary>
 internal sealed class ScrubberWorkload()
-    : Workload("scrubber", "Live records while three nodes scrub", new("scrubber") { Nodes = 3, RunsAlone = true, Peer = null })
+    : Workload(
+        "scrubber",
+        "Live records while three nodes scrub",
+        new("scrubber")
+        {
+            Nodes = 3,
+            RunsAlone = true,
+            Peer = null,
+        }
+    )
 {
     private const string RateKey = "barnabas.log.scrub.bytes.per.second";
     private const long HistoryBytes = 1_000_000_000,
@@ -93,7 +102,7 @@ internal sealed class ScrubberWorkload()
         var seconds = (Linux.NowNs - startNs) / 1e9;
         var rates = contender.Nodes.Zip(before, (node, earlier) => (node.Process.DiskReadMiB() - earlier) / seconds).ToList();
 
-        // The time of a read adds to the scrubber's pause, so it stays a little below its limit.
+        // The time of a read adds to the scrubber's pause, and the kernel reads ahead, so the rate is not exactly the limit.
         return contender.IsWarmingUp || (isOn ? rates.Min() > 0.85 * DefaultMiBPerSecond : rates.Max() < 0.1 * DefaultMiBPerSecond)
             ? (produceMs, deliveryMs, rates.Min())
             : throw new InvalidOperationException(

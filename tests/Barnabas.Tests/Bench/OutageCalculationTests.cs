@@ -1,5 +1,9 @@
+using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Compare.Workloads.Outages.Calculations;
+using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Bench;
@@ -112,6 +116,46 @@ public sealed class OutageCalculationTests
     {
         var messages = DoctorFindings.Parse(["other output", $$"""{"about": "x", "finding": "{{message}}", "severity": "{{severity}}"}"""]);
         Assert.Equal(isNamed ? message : null, DoctorFindings.FindNaming(["broker 2 has 9 partitions"], messages, [2], ["/disk-2/data"]));
+    }
+
+    [Fact]
+    public void Changes_of_leaders_ISRs_and_controllers_count_from_the_start_of_the_load()
+    {
+        static MetadataRecord Change(PartitionChangeRecord change) => new(PartitionChangeRecord.RecordType, 0, change);
+        byte[] log =
+        [
+            .. CreateMetadataBatch(0, epoch: 1, new(PartitionRecord.RecordType, 0, new PartitionRecord { Isr = [1, 2, 3] })),
+            .. CreateMetadataBatch(1, epoch: 2, Change(new() { Leader = 2, Isr = [2, 3] })),
+            .. CreateMetadataBatch(2, epoch: 2, Change(new() { Isr = [2, 3, 1] })),
+            .. CreateMetadataBatch(3, epoch: 3, Change(new() { Leader = 1 })),
+            .. CreateMetadataBatch(4, epoch: 3, Change(new() { Isr = [1, 3] })),
+        ];
+        Assert.Equal((2, 2, 2), HealingEvents.CountChanges(log, offset: 1));
+        Assert.Equal((1, 1, 1), HealingEvents.CountChanges(log, offset: 2));
+        Assert.Equal((1, 0, 1), HealingEvents.CountChanges(log.AsSpan(..^1), offset: 2));
+    }
+
+    // After a change of the wording, the benchmark would report no demotions.
+    [Fact]
+    public void Broker_logs_the_phrases_that_count_as_demotions()
+    {
+        var source = File.ReadAllLines(Checkout.At("src/Barnabas.Broker/Healing/HealthMonitor.cs"));
+        Assert.All(HealingEvents.DemotionPhrases, phrase =>
+            Assert.Contains(source, line => line.Contains(phrase, StringComparison.Ordinal))
+        );
+        Assert.Equal(HealingEvents.DemotionPhrases.Length, HealingEvents.CountDemotions(source));
+    }
+
+    private static byte[] CreateMetadataBatch(long offset, int epoch, MetadataRecord record)
+    {
+        using ByteWriter value = new(),
+            output = new();
+        using var builder = new RecordBatchBuilder(output);
+        record.Write(value);
+        builder.Begin(new BatchOptions { BaseOffset = offset, PartitionLeaderEpoch = epoch });
+        builder.Append(0, OptionalBytes.Null, value.Written.ToArray());
+        builder.End();
+        return output.Written.ToArray();
     }
 
     // Sends one record to each partition at every full second.

@@ -183,6 +183,5 @@ internal static class OutageCatalog
 
     private static Outage WithTls(Outage outage) => outage with { Setup = outage.Setup with { UsesTls = true } };
 
-    private static Outage WithFsync(Outage outage) =>
-        outage with { Setup = outage.Setup.WithFsync() };
+    private static Outage WithFsync(Outage outage) => outage with { Setup = outage.Setup.WithFsync() };
 }

@@ -47,9 +47,10 @@ internal sealed class OutageRound(OutagePlan plan, Outage outage)
     private async Task MeasureAsync()
     {
         var history = await PrepareAsync();
-        var doctor = plan.Barnabas is null || !outage.IsFault
-            ? null
-            : new DoctorProbe(plan.Barnabas, _cluster, outage.AffectsAll ? _cluster.Nodes : [_cluster.Victim]);
+        var doctor =
+            plan.Barnabas is null || !outage.IsFault
+                ? null
+                : new DoctorProbe(plan.Barnabas, _cluster, outage.AffectsAll ? _cluster.Nodes : [_cluster.Victim]);
         await _cluster.RequireRolesAsync();
         AwaitExpiry();
 

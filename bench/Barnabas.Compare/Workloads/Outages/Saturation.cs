@@ -12,7 +12,7 @@ internal sealed class Saturation(LabCluster cluster, double seconds)
 
     private const string Topic = "bulk";
     private const int Partitions = 12,
-        WritersPerDisk = 6,
+        WritersPerDisk = 16,
         StallSeconds = 2,
         MaxIntervalSeconds = 20;
 
@@ -56,8 +56,10 @@ internal sealed class Saturation(LabCluster cluster, double seconds)
         // A request that precedes a leader's metadata would count as a failure.
         Wait.For(3);
 
-        // A process that waits for a frozen disk cannot be killed, so this one must not write there.
-        const string Overwrite = "while dd if=/dev/zero of=\"$0\" bs=4M count=16 conv=notrunc oflag=direct,dsync status=none; do :; done";
+        // A process that waits for a frozen disk cannot be killed, so this one must not write there. Large blocks would cost the
+        // writers so much CPU time that a fast disk is idle while they wait for a core.
+        const string Overwrite =
+            "while dd if=/dev/zero of=\"$0\" bs=128K count=192 conv=notrunc oflag=direct,dsync status=none; do :; done";
         List<ChildProcess> hogs =
         [
             .. from disk in cluster.Disks

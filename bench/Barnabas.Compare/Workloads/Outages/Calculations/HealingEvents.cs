@@ -9,7 +9,11 @@ namespace Barnabas.Compare.Workloads.Outages.Calculations;
 internal static class HealingEvents
 {
     /// <summary>What a broker logs when its directory is demoted, and when it reports a follower as lost.</summary>
-    public static readonly string[] DemotionPhrases = ["other brokers take over the partitions in", "has stopped fetching from this broker"];
+    public static readonly string[] DemotionPhrases =
+    [
+        "other brokers take over the partitions in",
+        "has stopped fetching from this broker",
+    ];
 
     private const int LeaderUnchanged = -2;
 
@@ -26,7 +30,11 @@ internal static class HealingEvents
             var counts = header.BaseOffset >= offset;
             elections += counts && header.PartitionLeaderEpoch != epoch ? 1 : 0;
             epoch = header.PartitionLeaderEpoch;
-            for (var records = new RecordReader(log[..(int)header.SizeBytes], header); !header.IsControl && records.TryRead(out var record); )
+            for (
+                var records = new RecordReader(log[..(int)header.SizeBytes], header);
+                !header.IsControl && records.TryRead(out var record);
+
+            )
             {
                 var value = new ByteReader(record.Value.Span);
                 var (_, type, version) = (value.ReadUVarInt(), (short)value.ReadUVarInt(), (short)value.ReadUVarInt());
