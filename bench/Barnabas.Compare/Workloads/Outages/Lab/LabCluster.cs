@@ -24,6 +24,7 @@ internal sealed class LabCluster
         foreach (var node in Nodes)
         {
             node.Configure($"{(outage.HasMetadataDisk ? $"metadata.log.dir={plan.Folder}/metadata-{node.Id}" : "")} {plan.Settings}");
+            node.LogFile = LogFolder is null ? null : Path.Combine(LogFolder, $"node-{node.Id}.log");
         }
 
         _usesTls = outage.Setup.UsesTls;
@@ -59,6 +60,9 @@ internal sealed class LabCluster
     public LoopDisk Disk => Disks[Victim.Id - 1];
 
     public LoopDisk[] Disks => _plan.Disks;
+
+    /// <summary>The folder for the output of the nodes, or null if it is discarded.</summary>
+    public string? LogFolder => _plan.LogFolder;
 
     /// <summary>The time at which the victim started with damaged files.</summary>
     public DateTime DamagedAt { get; private set; }
@@ -103,8 +107,18 @@ internal sealed class LabCluster
         return $"{prefix}-{number}";
     }
 
+    /// <summary>Fails if the active controller or a leader has moved, because a fault would then hit a node in another role.</summary>
+    public async Task RequireRolesAsync()
+    {
+        var partitions = (await Admin.Topics.ListAsync()).SelectMany(topic => topic.Partitions);
+        if ((await Admin.Quorum.DescribeAsync()).Leader != Controller.Id || partitions.Any(each => each.Leader != each.Replicas[0]))
+        {
+            throw new InvalidOperationException("the active controller or a leader has moved before the fault. Lower --parallel");
+        }
+    }
+
     /// <summary>Stops the victim, changes its files, and starts it.</summary>
-    public void RestartVictim(Action<string> changeData, bool crashes = false)
+    public void RestartVictim(Action<string> changeData, bool crashes)
     {
         if (crashes)
         {
