@@ -191,7 +191,7 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
 
     // Some applications, such as Flink, use a new ID for each transaction. They would stop if their old IDs filled the budget.
     private void ExpireIds() =>
-        Submit(new ExpireTransactionalIdsOperation(this, Dependencies.IsBudgetNearlyUsed() ? All.Count - (All.Count / 4) : int.MaxValue));
+        Submit(new ExpireTransactionalIdsOperation(this, Dependencies.IsBudgetNearlyUsed() ? new EarlyExpiration(All) : null));
 
     private void AbortTimedOut()
     {

@@ -6,8 +6,9 @@ namespace Barnabas.Cluster.Transactions.InternalOperations;
 
 /// <summary>Deletes expired transactional IDs, a limited number per turn. Owned by the coordinator's loop.</summary>
 /// <param name="coordinator">The coordinator.</param>
-/// <param name="maxCount">The number of IDs above which the oldest ones expire early.</param>
-internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coordinator, int maxCount) : InternalTransactionOperation
+/// <param name="early">The IDs that may expire early, or null if none may.</param>
+internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coordinator, EarlyExpiration? early)
+    : InternalTransactionOperation
 {
     // An ID expires early after this fraction of its expiration time, which is a day by default.
     private const int EarlyDivisor = 7;
@@ -22,9 +23,14 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
         foreach (var id in stateMachine.Idle.GetIdleSince(clockMs - (expirationMs / EarlyDivisor)))
         {
             var isEarly = stateMachine.Find(id)!.Value.LastUpdateMs > clockMs - expirationMs;
-            if (isEarly && stateMachine.All.Count - decision.Count <= maxCount)
+            if (isEarly && (early is null || stateMachine.All.Count - decision.Count <= early.KeptCount))
             {
                 return;
+            }
+
+            if (isEarly && !early!.Includes(id))
+            {
+                continue;
             }
 
             if (decision.Count >= stateMachine.Config.MaxRecordsPerDecision)
@@ -55,7 +61,7 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
 
         if (_isFull && error == ErrorCode.None)
         {
-            coordinator.SubmitLater(new ExpireTransactionalIdsOperation(coordinator, maxCount));
+            coordinator.SubmitLater(new ExpireTransactionalIdsOperation(coordinator, early));
         }
         else
         {

@@ -29,6 +29,7 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
                 CoordinatorEpoch = () => 7,
                 NewProducerId = callback => ProducerIdRequests.Enqueue(callback),
                 WriteMarkers = (order, done) => MarkerRequests.Enqueue((order, done)),
+                IsBudgetNearlyUsed = () => IsBudgetNearlyUsed,
                 Report = Reports.Add,
             }
         );
@@ -40,6 +41,8 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
     public bool AutoMarkers { get; set; } = true;
 
     public bool AutoIds { get; set; } = true;
+
+    public bool IsBudgetNearlyUsed { get; set; }
 
     public long NextProducerId { get; set; } = 1000;
 

@@ -39,6 +39,23 @@ public sealed class TransactionTimeoutTests
     }
 
     [Fact]
+    public void Early_expiration_removes_the_oldest_quarter_of_a_flood_and_no_other_ids()
+    {
+        string[] others = ["nightly-report", "orders-1", "orders-2"];
+        string[] flood = [.. Enumerable.Range(0, 37).Select(i => $"sink-{i:x8}")];
+        foreach (var id in others.Concat(flood))
+        {
+            _fixture.Init(id);
+        }
+
+        _fixture.Advance(90_000);
+        _fixture.IsBudgetNearlyUsed = true;
+        _fixture.Advance(45_000);
+        var kept = _fixture.List(new()).TransactionStates.Select(each => each.TransactionalId);
+        Assert.Equal([.. others, .. flood[10..]], kept.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Each_transaction_gets_the_full_timeout()
     {
         _fixture.Init("a", timeoutMs: 5_000);
