@@ -44,6 +44,9 @@ public enum ConditionKind : sbyte
 
     /// <summary>The broker rejects new state of clients, because its budget is used up. The subject is the kind of state.</summary>
     BudgetReached,
+
+    /// <summary>The broker has inherited more state than its budget allows, and has raised it. The subject is the kind of state.</summary>
+    BudgetRaised,
 }
 
 /// <summary>How urgent a condition is. The numbers are sent to clients.</summary>

@@ -19,33 +19,58 @@ internal sealed class BrokerBudgets : BrokerFeature
 
     private static readonly (ClientStateKind Kind, int Divisor, string Name, string Remedy)[] Kinds =
     [
-        (ClientStateKind.Groups, 4, "groups and committed offsets", "Delete unused groups"),
-        (ClientStateKind.Members, 16, "group members", "Stop the client if it abandons members"),
-        (ClientStateKind.TransactionalIds, 8, "transactional IDs", "Reuse the IDs, lower transactional.id.expiration.ms"),
-        (ClientStateKind.ShareState, 32, "share partitions", "Delete unused share groups"),
-        (ClientStateKind.ProducerIds, 4, "producer IDs", "Reuse producers instead of creating one for each request"),
-        (ClientStateKind.FetchSessions, 16, "fetch sessions", "Run fewer consumers"),
-        (ClientStateKind.ShareSessions, 32, "share sessions", "Run fewer share consumers"),
+        (ClientStateKind.Groups, 4, "groups and committed offsets", "delete unused groups"),
+        (ClientStateKind.Members, 16, "group members", "stop the client if it abandons members"),
+        (ClientStateKind.TransactionalIds, 8, "transactional IDs", "reuse the IDs, lower transactional.id.expiration.ms"),
+        (ClientStateKind.ShareState, 32, "share partitions", "delete unused share groups"),
+        (ClientStateKind.ProducerIds, 4, "producer IDs", "reuse producers instead of creating one for each request"),
+        (ClientStateKind.FetchSessions, 16, "fetch sessions", "run fewer consumers"),
+        (ClientStateKind.ShareSessions, 32, "share sessions", "run fewer share consumers"),
     ];
 
     private readonly StateBudget[] _budgets = new StateBudget[Kinds.Length];
+    private readonly BudgetAllowances _allowances;
+    private readonly int _nodeId;
 
     /// <summary>Creates the budgets.</summary>
     /// <param name="broker">The broker.</param>
+    /// <param name="file">Stores the size of the inherited state.</param>
     /// <param name="memoryBytes">The heap limit, or 0 if it is unknown.</param>
     /// <param name="isLowOnMemory">Returns whether the heap is nearly exhausted.</param>
     /// <param name="history">Receives the rejections.</param>
-    public BrokerBudgets(BrokerContext broker, long memoryBytes, Func<bool> isLowOnMemory, ConditionHistory history)
+    public BrokerBudgets(
+        BrokerContext broker,
+        InheritedStateFile file,
+        long memoryBytes,
+        Func<bool> isLowOnMemory,
+        ConditionHistory history
+    )
     {
+        _nodeId = broker.Config.NodeId;
         foreach (var (kind, divisor, name, remedy) in Kinds)
         {
             _budgets[(int)kind] = new StateBudget(kind, GetBytes(broker.Config, memoryBytes, divisor))
             {
                 // A producer that gets no ID cannot send anything, so low memory alone must not stop it. Its budget still applies.
                 IsLowOnMemory = kind == ClientStateKind.ProducerIds ? static () => false : isLowOnMemory,
-                Report = status => Report(broker, history, status, name, remedy, isLowOnMemory()),
+                Report = status => Report(broker, history, status, name, FormatRemedy(remedy, this[kind]), isLowOnMemory()),
+                InheritedChanged = () => _allowances!.RequestStore(),
             };
         }
+
+        // An operator who sets the budgets gets exactly those. Sessions are not stored, so they are never inherited.
+        _allowances = new BudgetAllowances(
+            new Loop("budget-allowances", broker.Threads.Background, broker.Clock),
+            file,
+            broker.Config.Static.ContainsKey(PercentKey)
+                ? []
+                : Array.FindAll(_budgets, budget => budget.Kind is not (ClientStateKind.FetchSessions or ClientStateKind.ShareSessions)),
+            budget =>
+            {
+                var condition = DescribeAllowance(budget);
+                broker.Log.Warn("budgets", $"{condition.Cause}; {condition.Remedy}");
+            }
+        );
 
         Producers = new ProducerMeter(
             new Loop("producer-budget", broker.Threads.Background, broker.Clock),
@@ -67,17 +92,45 @@ internal sealed class BrokerBudgets : BrokerFeature
     /// <summary>Returns the usage, the budget and the rejections of each kind of state.</summary>
     public IReadOnlyList<StateBudgetStatus> GetStatus() => Array.ConvertAll(_budgets, budget => budget.GetStatus());
 
+    /// <inheritdoc cref="BudgetAllowances.Open"/>
+    public void Open(Action done) => _allowances.Open(done);
+
+    /// <inheritdoc cref="BudgetAllowances.Close"/>
+    public void Close(Action done) => _allowances.Close(done);
+
     /// <inheritdoc/>
     public override void Start() => Producers.Start();
 
     /// <inheritdoc/>
-    public override void OnReplica(Replica replica, bool isPresent) => Producers.OnReplica(replica);
+    public override void OnReplica(Replica replica, bool isPresent) => Producers.OnReplica(replica, isPresent);
+
+    /// <inheritdoc/>
+    public override void ListConditions(List<Condition> conditions) =>
+        conditions.AddRange(_budgets.Where(budget => budget.NeedsAllowance).Select(DescribeAllowance));
 
     /// <inheritdoc/>
     public override void Stop() => Producers.Stop();
 
     private static long GetBytes(BrokerConfig config, long memoryBytes, int divisor) =>
         (memoryBytes > 0 ? Math.Max(memoryBytes, MinMemoryBytes) : UnknownMemoryBytes) / divisor * config.Int(PercentKey) / 100;
+
+    // An explicit percentage replaces an allowance, so it could lower a raised budget.
+    private static string FormatRemedy(string remedy, StateBudget budget) =>
+        $"{remedy}, or raise the memory limit{(budget.BudgetBytes > budget.ConfiguredBytes ? "" : $" or {PercentKey}")}";
+
+    private Condition DescribeAllowance(StateBudget budget)
+    {
+        var (_, _, name, remedy) = Array.Find(Kinds, each => each.Kind == budget.Kind);
+        return new(ConditionKind.BudgetRaised, name)
+        {
+            Cause =
+                $"broker {_nodeId} has inherited more {name} than its memory budget allows: they use {budget.UsedBytes} bytes of a budget "
+                + $"of {budget.ConfiguredBytes}, which is raised to {budget.BudgetBytes}, so a failover may exhaust the heap",
+            PastCause = $"broker {_nodeId} had inherited more {name} than its memory budget allows",
+            Action = "the broker raised the budget to a quarter above the state that it first found",
+            Remedy = FormatRemedy(remedy, budget),
+        };
+    }
 
     private static void Report(
         BrokerContext broker,
@@ -100,7 +153,7 @@ internal sealed class BrokerBudgets : BrokerFeature
                 Cause = $"{subject} has reached its memory budget for {name}, and rejects {Describe(most ?? last)}",
                 PastCause = $"{subject} reached its memory budget for {name}, and rejected {Describe(most ?? last)}",
                 Action = "the broker rejected new state with a retriable error, and kept the existing state",
-                Remedy = $"{char.ToLowerInvariant(remedy[0])}{remedy[1..]}, or raise the memory limit or {PercentKey}",
+                Remedy = remedy,
                 FollowUp = "check that client",
             },
             ConditionHoldMs
@@ -109,8 +162,7 @@ internal sealed class BrokerBudgets : BrokerFeature
             "budgets",
             $"rejected a request that adds {name} from {Describe(last)}: they use {status.UsedBytes} bytes of a budget of "
                 + $"{status.BudgetBytes}{(isLowOnMemory ? ", and the heap is nearly exhausted" : "")}. "
-                + $"Rejections since startup: {status.Rejections}{mostly}. "
-                + $"{remedy}, or raise the memory limit or {PercentKey}"
+                + $"Rejections since startup: {status.Rejections}{mostly}; {remedy}"
         );
     }
 }

@@ -159,7 +159,7 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
 
     /// <summary>Creates the meter of a partition, or returns null without a budget. Called on the partition's shard.</summary>
     private protected CoordinatorMeter? CreateMeter(Replica replica, Func<StateSize> measure, StateBudget? members = null) =>
-        Budget is null ? null : new CoordinatorMeter(replica.Shard.Loop, Budget, members, measure);
+        Budget is null ? null : new CoordinatorMeter(replica.Shard.Loop, replica.Partition.Partition, Budget, members, measure);
 
     /// <summary>Creates the coordinator of a partition. Called on the partition's shard.</summary>
     private protected abstract PartitionStateMachine<TStateMachine, TRecord> Create(Replica replica, StateMachineErrors errors);

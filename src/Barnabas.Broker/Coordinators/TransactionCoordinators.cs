@@ -87,7 +87,7 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
                 CoordinatorEpoch = () => replica.State.LeaderEpoch,
                 NewProducerId = dependencies.NewProducerId,
                 WriteMarkers = _markers.Write,
-                IsBudgetNearlyUsed = () => Budget is { } budget && budget.UsedBytes > budget.BudgetBytes / 8 * 7,
+                IsBudgetNearlyUsed = () => Budget is { IsNearlyUsed: true },
                 Report = dependencies.Report,
             }
         );

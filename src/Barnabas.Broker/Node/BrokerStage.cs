@@ -120,7 +120,8 @@ internal sealed class BrokerStage
         _backgroundReader = new BackgroundReader(new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes));
 
         Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
-        Budgets = new BrokerBudgets(_broker, dependencies.MemoryBytes, dependencies.IsLowOnMemory, Conditions);
+        var inheritedState = new InheritedStateFile(dependencies.Disk, Logs.Directories.All, _broker.Log);
+        Budgets = new BrokerBudgets(_broker, inheritedState, dependencies.MemoryBytes, dependencies.IsLowOnMemory, Conditions);
         Coordinators = new BrokerCoordinators(
             _broker,
             new()
@@ -313,27 +314,27 @@ internal sealed class BrokerStage
     {
         _reports.ReportCordoned();
 
-        // This runs on the metadata loop, so that no change falls between the loaded image and the first delta.
+        // The logs load on the metadata loop, so that no change falls between the loaded image and the first delta.
         var publisher = _metadata.Driver.Publisher;
-        _metadata.Driver.Loop.Post(
-            new ActionTask(() =>
-            {
-                Logs.Load(publisher.Image, Budgets.Producers.OnLogsLoaded + done);
-                publisher.SubscribeToChanges(Logs);
-                publisher.SubscribeToChanges(_reports);
-                publisher.SubscribeToChanges(_metadata.Lifecycle);
-                foreach (var feature in _features)
-                {
-                    publisher.SubscribeToChanges(feature);
-                    feature.Start();
-                }
+        Budgets.Open(() => _metadata.Driver.Loop.Post(new ActionTask(Load)));
 
-                if (watcher is not null)
-                {
-                    publisher.SubscribeToChanges(watcher);
-                }
-            })
-        );
+        void Load()
+        {
+            Logs.Load(publisher.Image, done);
+            publisher.SubscribeToChanges(Logs);
+            publisher.SubscribeToChanges(_reports);
+            publisher.SubscribeToChanges(_metadata.Lifecycle);
+            foreach (var feature in _features)
+            {
+                publisher.SubscribeToChanges(feature);
+                feature.Start();
+            }
+
+            if (watcher is not null)
+            {
+                publisher.SubscribeToChanges(watcher);
+            }
+        }
     }
 
     /// <summary>Waits until the local replicas reflect the current metadata image.</summary>
@@ -418,7 +419,7 @@ internal sealed class BrokerStage
     public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
         _backgroundReader.Close();
-        Repair.Close(() => _replication.Close(() => Logs.Close(closed)));
+        Budgets.Close(() => Repair.Close(() => _replication.Close(() => Logs.Close(closed))));
     }
 
     private InternalProducer CreateProducer(BrokerConnections connections)

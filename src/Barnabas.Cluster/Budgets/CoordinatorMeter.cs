@@ -15,6 +15,7 @@ public sealed class CoordinatorMeter
         BytesPerDelayMs = 1024;
 
     private readonly Loop _loop;
+    private readonly int _partition;
     private readonly StateBudget _stored;
     private readonly StateBudget? _members;
     private readonly Func<StateSize> _measure;
@@ -27,14 +28,15 @@ public sealed class CoordinatorMeter
 
     /// <summary>Registers an unloaded partition with the budgets.</summary>
     /// <param name="loop">The owning loop.</param>
+    /// <param name="partition">The index of the partition.</param>
     /// <param name="stored">The budget for <see cref="StateSize.StoredBytes"/>.</param>
     /// <param name="members">The budget for <see cref="StateSize.MemberBytes"/>, or null if the coordinator has no members.</param>
     /// <param name="measure">Estimates the coordinator's current state.</param>
-    public CoordinatorMeter(Loop loop, StateBudget stored, StateBudget? members, Func<StateSize> measure)
+    public CoordinatorMeter(Loop loop, int partition, StateBudget stored, StateBudget? members, Func<StateSize> measure)
     {
-        (_loop, _stored, _members, _measure) = (loop, stored, members, measure);
+        (_loop, _partition, _stored, _members, _measure) = (loop, partition, stored, members, measure);
         _timer = new LoopTimer(loop, Measure);
-        _stored.CountPartitions(local: 1, loaded: 0);
+        _stored.CountPartitions(1);
     }
 
     /// <summary>Returns whether a request may add to the state, and charges it if so.</summary>
@@ -75,9 +77,18 @@ public sealed class CoordinatorMeter
     /// <summary>Charges the loaded state, however large it is.</summary>
     internal void OnLoaded()
     {
-        _isLoaded = true;
-        _stored.CountPartitions(local: 0, loaded: 1);
-        Measure();
+        var size = _measure();
+        OnFound(size);
+        SetLoaded(true);
+        Charge(size);
+        _measuredBytes = size.TotalBytes;
+    }
+
+    /// <summary>Reports the first known size of the partition as inherited, and ignores later sizes.</summary>
+    internal void OnFound(StateSize size)
+    {
+        _stored.InheritPartition(_partition, size.StoredBytes);
+        _members?.InheritPartition(_partition, size.MemberBytes);
     }
 
     /// <summary>Releases the charge. Does nothing if the partition is not loaded.</summary>
@@ -85,10 +96,10 @@ public sealed class CoordinatorMeter
     {
         if (_isLoaded)
         {
-            (_isLoaded, _isScheduled) = (false, false);
+            _isScheduled = false;
             _timer.Cancel();
             Charge(default);
-            _stored.CountPartitions(local: 0, loaded: -1);
+            SetLoaded(false);
         }
     }
 
@@ -98,8 +109,15 @@ public sealed class CoordinatorMeter
         if (!_isRemoved)
         {
             _isRemoved = true;
-            _stored.CountPartitions(local: -1, loaded: 0);
+            _stored.CountPartitions(-1);
         }
+    }
+
+    private void SetLoaded(bool isLoaded)
+    {
+        _isLoaded = isLoaded;
+        _stored.SetLoaded(_partition, isLoaded);
+        _members?.SetLoaded(_partition, isLoaded);
     }
 
     private void Measure()

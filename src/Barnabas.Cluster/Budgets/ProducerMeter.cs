@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 
 namespace Barnabas.Cluster.Budgets;
 
@@ -24,7 +25,9 @@ public sealed class ProducerMeter
     private readonly ReplicaTable _replicas;
     private readonly long _minIdleMs;
     private readonly LoopTimer _timer;
-    private long _countedBytes,
+    private readonly Dictionary<TopicPartition, (int Producers, bool IsComplete)> _found = [];
+    private long _foundProducers,
+        _countedBytes,
         _admittedBytes,
         _changedBytes,
         _nextSweepUs = long.MinValue;
@@ -40,6 +43,9 @@ public sealed class ProducerMeter
     {
         (_loop, _replicas, Budget, _minIdleMs) = (loop, replicas, budget, minIdleMs);
         _timer = new LoopTimer(loop, Count);
+
+        // Producer state is always loaded, and is measured as a whole.
+        budget.SetLoaded(partition: 0, isLoaded: true);
     }
 
     /// <summary>The budget for producer state.</summary>
@@ -47,12 +53,6 @@ public sealed class ProducerMeter
 
     /// <summary>Starts the periodic counts, which notice the producers of followers.</summary>
     public void Start() => RequestCount();
-
-    /// <summary>
-    /// Raises the limits by the excess of the state that was loaded at startup, for as long as it lasts. That state may predate the budget,
-    /// and cannot be evicted until its idle time was observed. It would otherwise lock out every new producer.
-    /// </summary>
-    public void OnLogsLoaded() => _loop.Post(new ActionTask(() => Count(maxExtraBytes: long.MaxValue)));
 
     /// <summary>Ends the counts and the evictions.</summary>
     public void Stop() =>
@@ -73,11 +73,42 @@ public sealed class ProducerMeter
     }
 
     /// <summary>Notes a replica that was loaded, changed or removed, together with its producers.</summary>
-    public void OnReplica(Replica replica) => OnChanged((long)replica.Log.ProducerCount * EntryBytes);
+    public void OnReplica(Replica replica, bool isPresent)
+    {
+        if (!Budget.Inherited.IsFinal)
+        {
+            _loop.Post(new ActionTask(() => Inherit(replica, isPresent)));
+        }
+
+        OnChanged((long)replica.Log.ProducerCount * EntryBytes);
+    }
+
+    // A replica inherits the producers that it has when it is first seen in the ISR: after its recovery, or after it has caught up.
+    private void Inherit(Replica replica, bool isPresent)
+    {
+        var known = _found.GetValueOrDefault(replica.Partition);
+        if (!isPresent)
+        {
+            _found.Remove(replica.Partition);
+            _foundProducers -= known.Producers;
+        }
+        else if (!known.IsComplete)
+        {
+            var (isComplete, producers) = (replica.IsInIsr, replica.Log.ProducerCount);
+            _found[replica.Partition] = (producers, isComplete);
+            _foundProducers += producers - known.Producers;
+        }
+        else
+        {
+            return;
+        }
+
+        Budget.InheritTotal(_foundProducers * EntryBytes);
+    }
 
     private void OnChanged(long bytes)
     {
-        if (bytes > 0 && Interlocked.Add(ref _changedBytes, bytes) > Budget.BudgetBytes / CountDivisor)
+        if (bytes > 0 && Interlocked.Add(ref _changedBytes, bytes) > Budget.ConfiguredBytes / CountDivisor)
         {
             RequestCount();
         }
@@ -91,9 +122,7 @@ public sealed class ProducerMeter
         }
     }
 
-    private void Count() => Count(Budget.ExtraBytes);
-
-    private void Count(long maxExtraBytes)
+    private void Count()
     {
         if (_isStopped)
         {
@@ -105,15 +134,18 @@ public sealed class ProducerMeter
         var admittedBytes = Interlocked.Exchange(ref _admittedBytes, 0);
         var replicas = _replicas.Snapshot();
         var bytes = replicas.Sum(replica => (long)replica.Log.ProducerCount) * EntryBytes;
-        var excessBytes = bytes - (Budget.BudgetBytes / 8 * 7);
-        Budget.ExtraBytes = Math.Clamp(excessBytes, 0, maxExtraBytes);
+        foreach (var replica in Budget.Inherited.IsFinal ? [] : replicas)
+        {
+            Inherit(replica, isPresent: true);
+        }
+
         Budget.Add(bytes - _countedBytes - admittedBytes);
         _countedBytes = bytes;
 
         // Idle time is observed from a quarter of the budget on, so that it is usually known by the time that it is needed.
         var sweepIntervalMs = Math.Clamp(_minIdleMs / 4, 1, MaxSweepIntervalMs);
-        var evicts = excessBytes > 0;
-        var sweeps = evicts || bytes > Budget.BudgetBytes / 4;
+        var evicts = bytes > Budget.ConfiguredBytes / 8 * 7;
+        var sweeps = evicts || bytes > Budget.ConfiguredBytes / 4;
         if (sweeps && _loop.NowUs >= _nextSweepUs)
         {
             _nextSweepUs = _loop.NowUs + (sweepIntervalMs * 1000);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Barnabas.Cluster.Quotas;
 
 namespace Barnabas.Cluster.Budgets;
@@ -22,6 +23,9 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
     private const int AccountCount = 256;
     private const long ReportIntervalUs = 60_000_000;
 
+    // An allowance outlasts a quiet night, and the time that partitions take to load.
+    private const long AllowanceEndUs = 86_400_000_000;
+
     private static readonly RateLimiter Throttle = new(PerSecond: 2048, MaxBurstUs: 60_000_000, MaxDebtUs: 600_000_000);
 
     // A throttle only delays a runaway client. The upper half of each throttled range is therefore reserved for the clients that have added
@@ -30,13 +34,13 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
 
     private Account?[]? _accounts;
     private ClientIdentity? _lastRejected;
+    private Allowance _allowance = new(InheritedState.None, []);
+    private long? _fitsSinceUs;
     private long _usedBytes,
-        _extraBytes,
         _rejections,
         _lastRejectionUs,
         _nextReportUs = long.MinValue;
-    private int _partitions,
-        _loadedPartitions;
+    private int _partitions;
 
     /// <summary>Returns whether the heap is nearly exhausted, for any reason. New state is then rejected. Called on any thread.</summary>
     public Func<bool> IsLowOnMemory { get; init; } = static () => false;
@@ -44,23 +48,53 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
     /// <summary>Called after a rejection, at most once a minute, on any thread.</summary>
     public Action<StateBudgetStatus> Report { get; init; } = static _ => { };
 
+    /// <summary>Called after a change of <see cref="Inherited"/>, on any thread.</summary>
+    public Action InheritedChanged { get; init; } = static () => { };
+
+    /// <summary>The kind of state.</summary>
+    public ClientStateKind Kind => kind;
+
+    /// <summary>The state as the broker first found it.</summary>
+    public InheritedState Inherited => Volatile.Read(ref _allowance).Inherited;
+
     /// <summary>The estimated memory of the state.</summary>
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>
-    /// The current budget. Only a leader loads a coordinator's state, so a broker may use the fraction that corresponds to the partitions
-    /// that it has loaded. The rest is reserved for the partitions that it follows, and may have to load at any time.
+    /// The budget without an allowance. Only a leader loads a coordinator's state, so a broker may use the fraction that corresponds to the
+    /// partitions that it has loaded. The rest is reserved for the partitions that it follows, and may have to load at any time.
     /// </summary>
-    public long BudgetBytes =>
+    public long ConfiguredBytes =>
         Volatile.Read(ref _partitions) is var partitions and > 0
-            ? maxBytes * Math.Min(Volatile.Read(ref _loadedPartitions), partitions) / partitions
+            ? maxBytes * Math.Min(Volatile.Read(ref _allowance).Loaded.Length, partitions) / partitions
             : maxBytes;
 
-    /// <summary>The amount by which all limits are raised.</summary>
-    internal long ExtraBytes
+    /// <summary>The current budget, which is the allowance for inherited state if that is larger.</summary>
+    public long BudgetBytes => Math.Max(ConfiguredBytes, AllowanceBytes);
+
+    /// <summary>Whether the state exceeds the configured budget, and an allowance raises that budget.</summary>
+    public bool NeedsAllowance => Math.Min(UsedBytes, AllowanceBytes) > ConfiguredBytes;
+
+    /// <summary>Whether the state has nearly used the configured budget, and has outgrown any allowance.</summary>
+    public bool IsNearlyUsed => UsedBytes > Math.Max(ConfiguredBytes / 8 * 7, AllowanceBytes);
+
+    private long AllowanceBytes => Volatile.Read(ref _allowance).Bytes;
+
+    /// <summary>Enables the allowance. Call before any state is loaded.</summary>
+    public void Restore(InheritedState stored) =>
+        // The total of the producers does not say which replicas it includes, so its measurement cannot continue.
+        UpdateInherited(_ => kind == ClientStateKind.ProducerIds && !stored.Sizes.IsEmpty ? stored with { IsFinal = true } : stored);
+
+    /// <summary>Ends the allowance once the configured budget has sufficed for a day. Call periodically, on one loop.</summary>
+    public void ReviewAllowance(long nowUs)
     {
-        get => Volatile.Read(ref _extraBytes);
-        set => Volatile.Write(ref _extraBytes, value);
+        var configuredBytes = ConfiguredBytes;
+        var isUnneeded = AllowanceBytes > configuredBytes && UsedBytes / 4 * 5 <= configuredBytes;
+        _fitsSinceUs = isUnneeded ? _fitsSinceUs ?? nowUs : null;
+        if (nowUs - _fitsSinceUs >= AllowanceEndUs)
+        {
+            UpdateInherited(_ => InheritedState.None);
+        }
     }
 
     /// <summary>Adds to the usage, or subtracts from it.</summary>
@@ -83,10 +117,16 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
             return true;
         }
 
+        // A flood also fills the partitions that this broker has not measured yet.
+        if (!Inherited.IsFinal && !Fits(bytes, NewEighths))
+        {
+            UpdateInherited(inherited => inherited with { IsFinal = true });
+        }
+
         var account = GetAccount(client);
         var paidUntilUs = Volatile.Read(ref account.PaidUntilUs);
         var reserveUs = Volatile.Read(ref account.ReservePaidUntilUs);
-        var reservedBytes = RateLimiter.GetWaitUs(reserveUs, nowUs) == 0 ? 0 : BudgetBytes / 16;
+        var reservedBytes = RateLimiter.GetWaitUs(reserveUs, nowUs) == 0 ? 0 : ConfiguredBytes / 16;
         if (
             Fits(bytes + reservedBytes, isNew ? ThrottledNewEighths : ThrottledGrowthEighths)
             && !(isNew && IsLowOnMemory())
@@ -118,14 +158,37 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
         );
     }
 
-    /// <summary>Adds to the numbers of a coordinator's local partitions, and of those among them that are loaded.</summary>
-    internal void CountPartitions(int local, int loaded)
+    /// <summary>Adds to the number of a coordinator's local partitions, among which the budget is divided.</summary>
+    internal void CountPartitions(int change) => Interlocked.Add(ref _partitions, change);
+
+    /// <summary>Adds a partition's share of the budget and of the allowance, or removes it.</summary>
+    internal void SetLoaded(int partition, bool isLoaded) =>
+        ImmutableInterlocked.Update(ref _allowance, old => new Allowance(
+            old.Inherited,
+            isLoaded ? old.Loaded.Add(partition) : old.Loaded.Remove(partition)
+        ));
+
+    /// <summary>Records the size of a coordinator partition as inherited, unless the broker has ever measured that partition.</summary>
+    internal void InheritPartition(int partition, long bytes) => UpdateInherited(known => known.Add(partition, bytes));
+
+    /// <summary>Sets the inherited size of state that is measured as a whole.</summary>
+    internal void InheritTotal(long bytes) =>
+        UpdateInherited(known => known.IsFinal ? known : known with { Sizes = known.Sizes.SetItem(0, bytes) });
+
+    private void UpdateInherited(Func<InheritedState, InheritedState> update)
     {
-        Interlocked.Add(ref _partitions, local);
-        Interlocked.Add(ref _loadedPartitions, loaded);
+        if (
+            ImmutableInterlocked.Update(ref _allowance, old =>
+                update(old.Inherited) is var next && next != old.Inherited ? new Allowance(next, old.Loaded) : old
+            )
+        )
+        {
+            InheritedChanged();
+        }
     }
 
-    private bool Fits(long bytes, int eighths) => UsedBytes + bytes <= (BudgetBytes / 8 * eighths) + ExtraBytes;
+    // An allowance shifts the limits instead of scaling them, so that a flood cannot add half of a large inherited state.
+    private bool Fits(long bytes, int eighths) => UsedBytes + bytes <= BudgetBytes + (ConfiguredBytes / 8 * (eighths - NewEighths));
 
     private Account GetAccount(ClientIdentity client)
     {
@@ -145,6 +208,16 @@ public sealed class StateBudget(ClientStateKind kind, long maxBytes)
         {
             Report(GetStatus());
         }
+    }
+
+    /// <summary>The inherited size of the loaded partitions, plus a quarter for fluctuation. Immutable.</summary>
+    private sealed class Allowance(InheritedState inherited, ImmutableArray<int> loaded)
+    {
+        internal InheritedState Inherited { get; } = inherited;
+
+        internal ImmutableArray<int> Loaded { get; } = loaded;
+
+        internal long Bytes { get; } = loaded.Sum(partition => inherited.Sizes.GetValueOrDefault(partition)) / 4 * 5;
     }
 
     /// <summary>The throttle and the rejections of the clients with one hash. Any thread may use it.</summary>

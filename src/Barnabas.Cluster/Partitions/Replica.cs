@@ -99,6 +99,9 @@ public sealed class Replica
     /// <summary>The partition's state in the metadata. Thread-safe.</summary>
     public ReplicaState State => Volatile.Read(ref _state);
 
+    /// <summary>Whether this replica is in the ISR of <see cref="State"/>. Any thread may read it.</summary>
+    internal bool IsInIsr => State.Isr.AsSpan().Contains(_nodeId);
+
     /// <summary>The latest term of leadership. While the replica is online, any thread may read it after <see cref="State"/>.</summary>
     public LeaderTerm Term => _leader.Term;
 

@@ -106,6 +106,11 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExten
         else if (!state.IsLeader)
         {
             Unload(ErrorCode.NotLeaderOrFollower);
+            if (_replica.IsInIsr && _stateLog.EndOffset == 0)
+            {
+                // Whatever a failover finds in this partition was added later, so it is not inherited.
+                Meter?.OnFound(default);
+            }
         }
     }
 

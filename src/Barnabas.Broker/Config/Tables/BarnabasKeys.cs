@@ -13,7 +13,7 @@ internal static class BarnabasKeys
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
         barnabas.client.state.budget.percent | int | 100 | read-only | [1,...,10000]
-            Scales the shares of the heap that groups, members, producer IDs and other state of clients may use.
+            Scales the heap budgets for groups, producer IDs and other client state. If it is set, inherited state does not raise them.
         barnabas.producer.id.min.idle.ms | int | 900000 | read-only | [1,...]
             How long a producer must be idle before it is evicted for lack of memory. Keep it above the producers' delivery.timeout.ms.
         barnabas.healing.enable | boolean | true | cluster-wide

@@ -60,10 +60,11 @@ public sealed class ClientStateTests : IAsyncDisposable
 
     [Fact]
     [ConfigKey("barnabas.client.state.budget.percent")]
-    public async Task State_above_the_budget_loads_and_keeps_working()
+    public async Task State_above_an_explicit_budget_loads_but_gets_no_allowance()
     {
         await StartAsync($"{Percent}=100");
         Assert.All(Enumerable.Range(0, 300), i => Assert.Equal(ErrorCode.None, Commit($"g{i}")));
+        Assert.False(File.Exists(Path.Join(_node.Data, "barnabas-budgets")));
         await RestartAsync($"{Percent}=1");
         Polling.Until(() => Commit("g299") == ErrorCode.None);
         Assert.Equal(300, _client.Call<ListGroupsResponse>(new ListGroupsRequest(), 4).Groups.Count);
@@ -292,19 +293,6 @@ public sealed class ClientStateTests : IAsyncDisposable
 
         // A snapshot without producers has only its header.
         Polling.Until(() => new FileInfo(snapshot) is { Exists: true, Length: 10 });
-    }
-
-    [Fact]
-    public async Task Broker_that_starts_above_its_budget_for_producers_admits_new_ones_but_no_flood()
-    {
-        await StartAsync($"{Percent}=100");
-        Assert.All(Enumerable.Range(1_000_000, 600), id => Assert.Equal(ErrorCode.None, Produce(id, 0).ErrorCode));
-        await RestartAsync($"{Percent}=1");
-        Polling.Until(() => GetStatus(ClientStateKind.ProducerIds).UsedBytes == 600 * ProducerMeter.EntryBytes);
-        var producer = Init(null);
-        Assert.Equal(ErrorCode.None, producer.ErrorCode);
-        Assert.Equal(ErrorCode.None, Produce(producer.ProducerId, 0).ErrorCode);
-        Assert.Contains(Enumerable.Range(2_000_000, 300), id => Produce(id, 0).ErrorCode == ErrorCode.NotEnoughReplicas);
     }
 
     [Fact]
