@@ -362,7 +362,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
 
         bytes = (int)Math.Max(1, copy.View.SizeBytes - before);
-        return isValid || ReportFailure(move, "the log contains a batch that cannot be copied");
+        if (isValid)
+        {
+            return true;
+        }
+
+        move.Source.Suspect(copy.View.LogEndOffset);
+        return ReportFailure(move, "the log contains an invalid batch; move it again once it is repaired");
     }
 
     private void Open(ReplicaMove move, LogView source)

@@ -128,7 +128,7 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Corrupt_log_is_not_moved()
+    public void Corrupt_log_is_reported_for_a_repair_instead_of_being_moved()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
         var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
@@ -138,9 +138,12 @@ public sealed class MoveEndTests : IDisposable
             file.Write(new byte[100]);
         }
 
+        List<Replica> suspects = [];
+        _fixture.A.Health.Suspected = (replica, _) => suspects.Add(replica);
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.Contains("the log contains a batch that cannot be copied", Assert.Single(_fixture.Reports));
+        Assert.Contains("the log contains an invalid batch", Assert.Single(_fixture.Reports));
+        Assert.Equal([move.Source], suspects);
         AssertStays(move);
     }
 
