@@ -128,6 +128,12 @@ internal sealed class Demotions
                 >= ReplicaState.GetSafeIsrSize(election.GetMinIsr(topic.Name, _reports[brokerId].MinInsyncReplicas));
     }
 
+    /// <summary>Returns whether all of these replicas are damaged, although the ISR has an intact one.</summary>
+    public bool LosesIntactCopies(TopicImage topic, int index, IReadOnlyList<int> kept) =>
+        kept.Count > 0
+        && kept.All(id => IsDamaged(topic, index, id))
+        && topic.Partitions[index].Isr.Any(id => !IsDamaged(topic, index, id));
+
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
         _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;
 

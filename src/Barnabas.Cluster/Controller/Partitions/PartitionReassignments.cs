@@ -94,6 +94,16 @@ public static class PartitionReassignments
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{requested.PartitionIndex}.");
         }
 
+        IReadOnlyList<int> kept = requested.Replicas is { } target ? target : Reassignment.GetOriginalReplicas(partition);
+        if (stateMachine.Demotions.LosesIntactCopies(topic, requested.PartitionIndex, kept))
+        {
+            return new ApiError(
+                ErrorCode.InvalidReplicaAssignment,
+                $"{name}-{requested.PartitionIndex} would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
+                    + "Keep another replica, or wait for the repair, which 'barnabas doctor' reports."
+            );
+        }
+
         if (requested.Replicas is not { } replicas)
         {
             return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
