@@ -52,7 +52,11 @@ internal sealed class BrokerRepair : BrokerFeature
             Report = message => broker.Log.Warn("healing", message),
             // A repair can end before anything lists its condition.
             OnFound = damage => history.Record(Describe(damage), FoundHoldMs),
-            OnChanged = ReportDamage,
+            OnChanged = () =>
+            {
+                ReportDamage();
+                history.Refresh();
+            },
         };
         foreach (var directory in directories.All)
         {
@@ -96,6 +100,7 @@ internal sealed class BrokerRepair : BrokerFeature
                 RepairState.Repairing => "the broker began to repair the damaged segments",
                 RepairState.Copying => "the broker began to copy the whole log from the leader",
                 RepairState.NoIntactCopy => "none, because no reachable replica was intact",
+                RepairState.Denied => "none, because another broker denied the fetch of its copy",
                 RepairState.AwaitsController => "none, because the controller could not let the replica leave the ISR for a new copy",
                 RepairState.NoSpace => "none, because the disk had no space for the repair",
                 _ => HealingConditions.Disabled,
@@ -115,7 +120,7 @@ internal sealed class BrokerRepair : BrokerFeature
                 done(
                     response is { Responses: [{ Partitions: [var only] }] }
                         ? new PeerBatches(only.ErrorCode, only.Records ?? [], only.LogStartOffset, only.HighWatermark)
-                        : new PeerBatches(ErrorCode.NetworkException, [])
+                        : new PeerBatches(response?.ErrorCode is { } error and not ErrorCode.None ? error : ErrorCode.NetworkException, [])
                 )
         );
 

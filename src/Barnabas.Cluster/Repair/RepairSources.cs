@@ -24,7 +24,9 @@ internal sealed class RepairSources(Replica replica, ProcedureSteps steps, Repai
 
     // A broker ID, or the tier.
     private int? _preferred;
-    private bool _hasReportedDenial;
+
+    /// <summary>Whether a broker has denied a fetch since this was last cleared.</summary>
+    public bool WasDenied { get; set; }
 
     /// <summary>Returns whether another copy has a valid batch in a range, and prefers that copy from then on.</summary>
     public async Procedure<bool> FindAsync(DamagedRange damage)
@@ -128,12 +130,7 @@ internal sealed class RepairSources(Replica replica, ProcedureSteps steps, Repai
     private async Procedure<PeerBatches> FetchAsync(int brokerId, long offset)
     {
         var response = await steps.FromCallback<PeerBatches>(done => dependencies.Fetch(brokerId, replica, offset, done));
-        if (response.Error == ErrorCode.TopicAuthorizationFailed && !_hasReportedDenial)
-        {
-            _hasReportedDenial = true;
-            dependencies.Report($"broker {brokerId} denies the repair of {replica.Partition}. Grant the brokers READ on that topic");
-        }
-
+        WasDenied |= response.Error == ErrorCode.TopicAuthorizationFailed;
         return response;
     }
 

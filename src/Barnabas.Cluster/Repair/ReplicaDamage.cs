@@ -16,6 +16,9 @@ public enum RepairState
     /// <summary>No reachable replica, and no tiered copy, is intact.</summary>
     NoIntactCopy,
 
+    /// <summary>A broker of Kafka or version 0.2.0 may have an intact copy, but this broker's principal may not read the topic.</summary>
+    Denied,
+
     /// <summary>The replica needs a new copy, but still leads or is in the ISR.</summary>
     AwaitsController,
 
@@ -40,6 +43,7 @@ public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairSt
         State switch
         {
             RepairState.NoIntactCopy => "follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.Denied => "grant the brokers' principal READ on the topic",
             RepairState.AwaitsController => "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
             RepairState.NoSpace when Replica.State.Config.Cleanup == CleanupPolicy.Compact => "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",

@@ -84,7 +84,9 @@ internal sealed class ReplicaRepair
 
         // A range without an intact copy must not block the others.
         var beganUs = _loop.NowUs;
+        _sources.WasDenied = false;
         var state = _dependencies.IsEnabled() ? await RepairAsync(ranges[_failures % ranges.Count]) : RepairState.Disabled;
+        state = state == RepairState.NoIntactCopy && _sources.WasDenied ? RepairState.Denied : state;
         _failures = state is null ? 0 : _failures + 1;
 
         // Other replicas often need a moment to start, or to find their own damage.

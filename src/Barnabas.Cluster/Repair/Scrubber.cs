@@ -20,7 +20,8 @@ internal sealed class Scrubber
         MinChargedBytes = 16 << 10,
         MaxReadFailures = 6,
         IdleFactor = 20;
-    private const long InitialDelayMs = 10_000,
+    private const long InitialDelayUs = 10_000_000,
+        OpenPollUs = 100_000,
         PassIntervalMs = 86_400_000,
         StoreIntervalUs = 60_000_000,
         PauseUs = 5_000_000;
@@ -85,13 +86,12 @@ internal sealed class Scrubber
     {
         if (!_isLoaded)
         {
-            await _steps.DelayAsync(InitialDelayMs * 1000);
-            UseFile(Load, true);
+            await LoadAsync();
             _isLoaded = true;
         }
 
         var (beganUs, start) = (_loop.NowUs, _next);
-        var replicas = ListReplicas().Where(each => each.State.ReplicaCount > 1).ToList();
+        var replicas = _dependencies.Replicas.Table.Snapshot(_directory.Health).Where(each => each.State.ReplicaCount > 1).ToList();
         replicas.Sort((left, right) => Compare(left.Partition, right.Partition));
         _storedUs = beganUs;
         foreach (var replica in replicas.Where(each => start is null || Compare(each.Partition, start.Value.Partition) >= 0))
@@ -104,17 +104,29 @@ internal sealed class Scrubber
         return Math.Max(0, PassIntervalMs - ((_loop.NowUs - beganUs) / 1000));
     }
 
-    private void Load()
+    // Known corruption is confirmed as soon as its replica is open, because tools would otherwise count that replica as a copy.
+    private async Procedure LoadAsync()
     {
-        (_next, var corrupt) = _file.Load();
-        var offsets = corrupt.DistinctBy(each => each.Partition).ToDictionary(each => each.Partition, each => each.Offset);
-        foreach (var replica in ListReplicas().Where(each => offsets.ContainsKey(each.Partition)))
+        List<PartitionOffset> corrupt = [];
+        UseFile(() => (_next, corrupt) = _file.Load(), true);
+        for (var endUs = _loop.NowUs + InitialDelayUs; _loop.NowUs < endUs; )
         {
-            Inspect(replica, offsets[replica.Partition]);
+            corrupt.RemoveAll(TryInspect);
+            await _steps.DelayAsync(corrupt.Count > 0 ? OpenPollUs : endUs - _loop.NowUs);
         }
     }
 
-    private IReadOnlyList<Replica> ListReplicas() => _dependencies.Replicas.Table.Snapshot(_directory.Health);
+    private bool TryInspect(PartitionOffset place)
+    {
+        var replica = _dependencies.Replicas.Table.Find(place.Partition.Topic, place.Partition.Partition);
+        if (replica?.Shard.Health != _directory.Health)
+        {
+            return false;
+        }
+
+        Inspect(replica, place.Offset);
+        return true;
+    }
 
     private async Procedure<long?> InspectAsync()
     {

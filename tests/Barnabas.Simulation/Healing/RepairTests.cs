@@ -299,8 +299,49 @@ public sealed class RepairTests
         cluster[1].Disk.EvictAll();
         Assert.Equal(ErrorCode.KafkaStorageError, cluster.Fetch(12).Error);
         cluster.World.RunFor(1000);
-        cluster.WhileStopped([1], () => { });
+        cluster[1].Stop(isClean: true);
+        cluster[1].Start();
+        cluster[2].Start();
+        cluster.World.Require(() => cluster[1].IsOpen, "the node has started");
+        cluster.World.RunFor(1000);
+        Assert.True(cluster.HasWarned(1, "t-0 is damaged"));
         cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Reassignment_cannot_keep_only_a_damaged_replica()
+    {
+        // The ISR cannot spare the damaged replica for a new copy.
+        var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.World.RunFor(5000);
+        ErrorCode? Reassign(params List<int> replicas) =>
+            cluster
+                .World.Call<AlterPartitionReassignmentsResponse>(
+                    cluster[2],
+                    new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "t", Partitions = [new() { Replicas = replicas }] }] }
+                )
+                ?.Responses[0]
+                .Partitions[0]
+                .ErrorCode;
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(1));
+        Assert.Equal(ErrorCode.None, Reassign(1, 3));
+    }
+
+    [Fact]
+    public void Note_of_a_short_copy_names_the_stray_directory()
+    {
+        var cluster = new DamagedCluster(policy: "compact", settings: ("log.cleaner.enable", "false"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.AssertRepaired(original);
+        cluster.World.RunFor(2000);
+        var note = Assert.Single(cluster[1].Node!.Broker.Conditions.Describe().Conditions, each => each.Topic == "t");
+        Assert.Equal((1, "check the disk, and delete the partition's stray directory"), (note.Count, note.Remedy));
     }
 
     [Fact]

@@ -128,6 +128,14 @@ public sealed class ConditionReportTests
             result.Output
         );
         Assert.Single(await cluster.ScrapeAsync("barnabas_condition"), each => each.Value > 0 && each.Labels.Contains("replica_damaged"));
+
+        // A broker of Kafka responds like this unless the principal has READ.
+        var faults = cluster.Nodes[1].Faults = new RequestFaults();
+        faults.Add(ApiKey.Fetch, RequestFault.WithError(ErrorCode.TopicAuthorizationFailed), int.MaxValue);
+        await cluster.Nodes[1].Start();
+        await DiagnoseUntilAsync(cluster.Brokers, each => each.Output.Contains("Left to do: grant the brokers' principal READ"));
+        faults.Clear();
+        await DiagnoseUntilAsync(cluster.Brokers, each => each.Output.Contains("t-0 on broker 1 was damaged"));
     }
 
     [Theory]
