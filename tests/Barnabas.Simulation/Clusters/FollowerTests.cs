@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Node;
@@ -47,6 +48,27 @@ public sealed class FollowerTests
         _leader.Start();
         _world.RunUntil(() => _world.AreInSync() && _world.AreEqual(), "all replicas have the high watermark");
         Assert.Contains(WholeClusterChecker.FollowerTruncated, _world.Faults.Kinds.Keys);
+    }
+
+    [Fact]
+    public void Follower_whose_partitions_all_back_off_does_not_fetch_in_a_loop()
+    {
+        _world.Hosts.ToList().ForEach(host => _world.Network.Block(_world.ClientAddress, host.Address));
+        var replica = _leader.Node!.Find(_world.TopicId, 0)!;
+        long CountSteps()
+        {
+            _world.RunFor(3_000);
+            var before = _world.Steps;
+            _world.RunFor(5_000);
+            return _world.Steps - before;
+        }
+
+        var idleSteps = CountSteps();
+        replica.Shard.Loop.Post(
+            new ActionTask(() => replica.TrySuspendAfterTurn(new(ErrorCode.NotLeaderOrFollower, "the test suspends it")))
+        );
+        Assert.InRange(CountSteps(), 0, 2 * idleSteps);
+        Assert.NotNull(replica.Failure);
     }
 
     // The leader sends nothing for the position that its session has.

@@ -73,7 +73,8 @@ internal sealed class ReplicaFetcher
     // The partitions by the end of their backoff. An entry is outdated once its timer has fired, was canceled or was set again.
     private readonly PriorityQueue<FollowedPartition, long> _backoffs = new();
     private readonly TaskBatch _appends = new();
-    private readonly LoopTimer _retryTimer;
+    private readonly LoopTimer _retryTimer,
+        _idleTimer;
     private readonly CatchUpScheduler _catchUp;
     private PeerConnection? _connection;
     private BufferLease? _responseBuffer;
@@ -99,6 +100,7 @@ internal sealed class ReplicaFetcher
             Continue(followed);
             FetchNext();
         });
+        _idleTimer = new LoopTimer(shared.Loop, FetchNext);
         _retryTimer = new LoopTimer(shared.Loop, () =>
         {
             _isInFlight = false;
@@ -125,6 +127,7 @@ internal sealed class ReplicaFetcher
                 _partitions.Clear();
                 _owesFetch = false;
                 _retryTimer.Cancel();
+                _idleTimer.Cancel();
                 _connection?.Close();
                 SetLost(isLost: false);
             })
@@ -191,14 +194,14 @@ internal sealed class ReplicaFetcher
         }
 
         // The leader responds immediately if all partitions are paused.
-        _isInFlight = true;
         var idleMs = _dependencies.Config.MaxFetchWaitMs - ((_shared.Loop.NowUs - _sentUs) / 1000);
-        if (_dependencies.HasDemotedDirectory() && idleMs > 0 && _partitions.Values.All(followed => followed.IsBusy))
+        if (idleMs > 0 && _forgotten.Count == 0 && AreAllBusy())
         {
-            _retryTimer.Set(idleMs);
+            _idleTimer.Set(idleMs);
             return;
         }
 
+        _isInFlight = true;
         _owesFetch = false;
         if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
@@ -230,6 +233,19 @@ internal sealed class ReplicaFetcher
         _sentUs = _shared.Loop.NowUs;
         _mayInterrupt = true;
         _connection.Send(new FetchCall(this, BuildRequest()), _dependencies.Config.SocketTimeoutMs);
+    }
+
+    private bool AreAllBusy()
+    {
+        foreach (var followed in _partitions.Values)
+        {
+            if (!followed.IsBusy)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private FetchRequest BuildRequest()
