@@ -31,8 +31,8 @@ internal sealed class EarlyExpiration
     /// <summary>The number of IDs at which early expiration stops.</summary>
     public int KeptCount { get; }
 
-    /// <summary>Returns whether the ID belongs to an application that fills the budget.</summary>
-    public bool Includes(string id) => _applications.Contains(GetApplicationHash(id));
+    /// <summary>Returns whether the ID belongs to an application that fills the budget, or no such application is recognizable.</summary>
+    public bool Includes(string id) => _applications.Count == 0 || _applications.Contains(GetApplicationHash(id));
 
     // FNV-1a, because string.GetHashCode differs between runs.
     private static ulong GetApplicationHash(string id)

@@ -56,6 +56,17 @@ public sealed class TransactionTimeoutTests
     }
 
     [Fact]
+    public void Early_expiration_removes_the_oldest_quarter_if_the_ids_have_no_pattern()
+    {
+        string[] ids = [.. from first in "ghijklmn" from second in "vwxyz" select $"sink-{first}{second}"];
+        Array.ForEach(ids, id => _fixture.Init(id));
+        _fixture.Advance(90_000);
+        _fixture.IsBudgetNearlyUsed = true;
+        _fixture.Advance(45_000);
+        Assert.Equal(ids[10..], _fixture.List(new()).TransactionStates.Select(each => each.TransactionalId).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Each_transaction_gets_the_full_timeout()
     {
         _fixture.Init("a", timeoutMs: 5_000);
