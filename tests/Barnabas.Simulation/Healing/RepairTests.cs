@@ -308,8 +308,8 @@ public sealed class RepairTests
         cluster.AssertRepaired(original);
     }
 
-    [Fact]
-    public void Reassignment_cannot_keep_only_a_damaged_replica()
+    [Theory, InlineData(true), InlineData(false)]
+    public void Reassignment_cannot_keep_only_a_damaged_replica(bool isOtherRunning)
     {
         // The ISR cannot spare the damaged replica for a new copy.
         var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
@@ -317,17 +317,25 @@ public sealed class RepairTests
         cluster[1].Disk.EvictAll();
         cluster.Fetch(12);
         cluster.World.RunFor(5000);
+        if (!isOtherRunning)
+        {
+            cluster[2].Stop(isClean: true);
+            cluster.World.RunFor(10_000);
+        }
+
         ErrorCode? Reassign(params List<int> replicas) =>
             cluster
                 .World.Call<AlterPartitionReassignmentsResponse>(
-                    cluster[2],
+                    cluster[3],
                     new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "t", Partitions = [new() { Replicas = replicas }] }] }
                 )
                 ?.Responses[0]
                 .Partitions[0]
                 .ErrorCode;
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(1));
-        Assert.Equal(ErrorCode.None, Reassign(1, 3));
+        SetHealing(cluster, false);
+        cluster.World.RunFor(15_000);
+        Assert.Equal(ErrorCode.None, Reassign(1));
     }
 
     [Fact]

@@ -128,17 +128,12 @@ internal sealed class Demotions
                 >= ReplicaState.GetSafeIsrSize(election.GetMinIsr(topic.Name, _reports[brokerId].MinInsyncReplicas));
     }
 
-    /// <summary>Returns whether all of these replicas are damaged, although the ISR has an intact one.</summary>
-    public bool LosesIntactCopies(TopicImage topic, int index, IReadOnlyList<int> kept) =>
-        kept.Count > 0
-        && kept.All(id => IsDamaged(topic, index, id))
-        && topic.Partitions[index].Isr.Any(id => !IsDamaged(topic, index, id));
+    /// <summary>Returns whether a broker has reported its replica as damaged.</summary>
+    public bool IsDamaged(TopicImage topic, int index, int brokerId) =>
+        _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
 
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
         _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;
-
-    private bool IsDamaged(TopicImage topic, int index, int brokerId) =>
-        _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
 
     // A damaged replica serves more than an impaired one, but no more than another damaged one.
     private int FindSuccessor(MetadataImage image, LeaderElection election, TopicImage topic, int index, int brokerId)

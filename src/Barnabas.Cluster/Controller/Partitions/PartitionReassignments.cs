@@ -94,13 +94,15 @@ public static class PartitionReassignments
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{requested.PartitionIndex}.");
         }
 
+        // Even a stopped or damaged replica can have the only copy of some records, but not one that has yet to catch up.
         IReadOnlyList<int> kept = requested.Replicas is { } target ? target : Reassignment.GetOriginalReplicas(partition);
-        if (stateMachine.Demotions.LosesIntactCopies(topic, requested.PartitionIndex, kept))
+        var removesCopy = Reassignment.GetOriginalReplicas(partition).Union(partition.Isr).Except(kept).Any();
+        if (removesCopy && kept.Count > 0 && kept.All(id => stateMachine.Demotions.IsDamaged(topic, requested.PartitionIndex, id)))
         {
             return new ApiError(
                 ErrorCode.InvalidReplicaAssignment,
                 $"{name}-{requested.PartitionIndex} would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
-                    + "Keep another replica, or wait for the repair, which 'barnabas doctor' reports."
+                    + "Keep another replica, or wait for the repair. To give up the damaged records, set barnabas.healing.enable=false first."
             );
         }
 
