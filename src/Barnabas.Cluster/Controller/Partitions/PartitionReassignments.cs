@@ -102,7 +102,8 @@ public static class PartitionReassignments
             return new ApiError(
                 ErrorCode.InvalidReplicaAssignment,
                 $"{name}-{requested.PartitionIndex} would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
-                    + "Keep another replica, or wait for the repair. To give up the damaged records, set barnabas.healing.enable=false first."
+                    + "Keep another replica, or wait for the repair. "
+                    + "To give up the damaged records, set barnabas.healing.enable=false first."
             );
         }
 
