@@ -123,7 +123,12 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         AwaitUnreplicatedRecords(host);
 
         // The quorum tolerates the loss of only one voter's state.
-        InjectPowerLoss(host, mayLoseDisk: world.AreAllVoters);
+        var isLastMember = hosts
+            .SelectMany(each => each.Node?.Image.Topics.All ?? [])
+            .Any(topic =>
+                topic.Partitions.Any(partition => partition.Replicas.Length > 1 && partition.Isr is [var only] && only == host.Id)
+            );
+        InjectPowerLoss(host, mayLoseDisk: world.AreAllVoters && (world.IsElrEnabled || !isLastMember));
         RunForRandomTime(3000);
         if (Random.Chance(0.4))
         {
