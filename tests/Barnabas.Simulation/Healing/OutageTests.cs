@@ -133,6 +133,31 @@ public sealed class OutageTests
         }
     }
 
+    // The fetches that were queued during the pause make the controller believe in its leadership.
+    [Fact]
+    public void Controller_that_was_replaced_during_a_pause_does_not_renew_the_session_of_its_broker()
+    {
+        for (var seed = 0UL; seed < Seeds; seed++)
+        {
+            Run(
+                seed,
+                world =>
+                {
+                    var host = world.Hosts.Single(each => each.Node!.Role.StartsWith("leader", StringComparison.Ordinal));
+                    host.Loops.Hang(ThreadKind.Control);
+                    world.RunUntil(() => GetImage(world).Brokers.Find(host.Id)!.IsFenced, "the new controller fences the broker");
+                    world.Hosts.Where(other => other != host).ToList().ForEach(other => LastingFaults.Cut(world, host, other));
+                    host.Loops.Hang(ThreadKind.None);
+                    world.RunFor(3_000, () => host.Node!.HasValidSession);
+                    Assert.False(host.Node!.HasValidSession, $"seed {seed}");
+                    world.Network.Heal();
+                },
+                ClusterKind.Combined,
+                settings: ("barnabas.healing.enable", "false")
+            );
+        }
+    }
+
     [Theory, InlineData(LastingFault.LowSpace), InlineData(LastingFault.SlowDisk)]
     public void Demoted_broker_causes_little_work(LastingFault fault) => Run(0, world =>
         {

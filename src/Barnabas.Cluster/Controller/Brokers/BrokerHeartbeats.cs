@@ -67,6 +67,12 @@ public static class BrokerHeartbeats
             stateMachine.Sessions.End(broker.Id);
         }
 
+        // A replaced controller can respond for some seconds, but cannot commit.
+        if (request.HasResigned && !after.IsFenced && decision.Count == 0)
+        {
+            decision.Add(new MetadataRecord(NoOpRecord.RecordType, 0, new NoOpRecord()));
+        }
+
         // The log can end with control records, which no image includes.
         var endOffset = decision.Count > 0 ? decision.NextOffset + decision.Count : image.EndOffset;
         return new BrokerHeartbeatResponse
