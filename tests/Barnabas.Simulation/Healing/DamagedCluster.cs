@@ -2,6 +2,7 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Repair;
 using Barnabas.Messages;
@@ -78,7 +79,9 @@ internal sealed class DamagedCluster
 
     public bool HasWarned(int id, string text) => this[id].Node!.Warnings.Any(line => line.Contains(text, StringComparison.Ordinal));
 
-    public bool IsDamaged(int id) => this[id].Node?.Find(_topicId, 0) is not { } replica || DamagedRange.List(replica.View).Count > 0;
+    public Replica? GetReplica(int id) => this[id].Node?.Find(_topicId, 0);
+
+    public bool IsDamaged(int id) => GetReplica(id) is not { } replica || DamagedRange.List(replica.View).Count > 0;
 
     /// <summary>Changes the files of nodes while they are stopped, and waits until they have started again.</summary>
     public void WhileStopped(int[] ids, Action change)

@@ -1,8 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Log.Recovery;
+using Barnabas.Log.Segments;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
+using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Healing;
 
@@ -451,33 +454,55 @@ public sealed class RepairTests
     public void Group_continues_if_its_coordinator_has_a_corrupt_log()
     {
         var cluster = new DamagedCluster(1, "compact", 3, "__consumer_offsets", (ScrubRate, "0"), ("log.cleaner.enable", "false"));
-        var (world, topic) = (cluster.World, cluster.World.AddTopic("orders"));
-        for (var offset = 1; offset <= 30; offset++)
-        {
-            var commit = new OffsetCommitRequest
-            {
-                GroupId = "g",
-                Topics =
-                [
-                    new()
-                    {
-                        Name = topic.Name,
-                        TopicId = topic.Id,
-                        Partitions = [new() { CommittedOffset = offset }],
-                    },
-                ],
-            };
-            Assert.Equal(ErrorCode.None, world.Call<OffsetCommitResponse>(cluster[1], commit)!.Topics[0].Partitions[0].ErrorCode);
-        }
-
+        CommitOffsets(cluster);
         var original = cluster.GetFiles(1).Bytes;
         cluster.WhileStopped([1], () => cluster.GetFiles(1).Flip(12));
-        world.Retry(() => TryElectPreferred(cluster), "the damaged replica is elected");
-        world.RunFor(3000);
-        var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = null }] };
-        var group = world.Call<OffsetFetchResponse>(cluster[cluster.Partition.Leader], fetch)!.Groups[0];
-        Assert.Equal(30, group.Topics[0].Partitions[0].CommittedOffset);
+        cluster.World.Retry(() => TryElectPreferred(cluster), "the damaged replica is elected");
+        cluster.World.RunFor(3000);
+        Assert.Equal(30, FetchOffset(cluster));
         cluster.AssertRepaired(original);
+    }
+
+    [Fact]
+    public void Coordinator_loads_again_if_compaction_replaces_its_corrupt_range()
+    {
+        var lag = ("log.cleaner.min.compaction.lag.ms", "3600000");
+        var cluster = new DamagedCluster(1, "compact", 3, "__consumer_offsets", (ScrubRate, "0"), lag);
+        CommitOffsets(cluster);
+        void FlipAll() => Array.ForEach([1, 2, 3], id => cluster.GetFiles(id).Flip(12));
+        SetHealing(cluster, false);
+        cluster.WhileStopped([1, 2, 3], FlipAll);
+        cluster.World.RunFor(20_000);
+        Assert.Null(FetchOffset(cluster));
+
+        FlipAll();
+        SetConfig(cluster, resourceType: 2, "__consumer_offsets", "min.compaction.lag.ms", "0");
+        cluster.World.RunFor(60_000);
+        Assert.Equal(30, FetchOffset(cluster));
+    }
+
+    [Fact]
+    public void Requested_copy_continues_if_its_corrupt_range_vanishes()
+    {
+        // The link between the replica and its next leader must not be a link to the active controller.
+        var cluster = Enumerable
+            .Range(1, 20)
+            .Select(seed => new DamagedCluster((ulong)seed, "compact", settings: ("log.cleaner.enable", "false")))
+            .First(each => each[3].Node!.Role.StartsWith("leader", StringComparison.Ordinal));
+        var world = cluster.World;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        world.Require(() => cluster.GetReplica(1)?.Log.Missing is not null, "the replica requests a copy");
+
+        // A compaction that began before the request has this effect, if the bytes have become readable again.
+        Array.ForEach(cluster.GetReplica(1)!.View.Segments, segment => PrivateField<Segment, CorruptRange[]?>.Set(segment, null));
+        world.Network.Block(cluster[1].Address, cluster[2].Address);
+        world.RunFor(20_000);
+        Assert.False(cluster.IsDamaged(1));
+        world.Network.Heal();
+        world.RunFor(60_000);
+        Assert.Equal(3, cluster.Partition.Isr.Length);
     }
 
     [Fact]
@@ -517,6 +542,35 @@ public sealed class RepairTests
             cluster.Write(7);
             cluster.AssertRepaired(original);
         }
+    }
+
+    private static void CommitOffsets(DamagedCluster cluster)
+    {
+        var (world, topic) = (cluster.World, cluster.World.AddTopic("orders"));
+        for (var offset = 1; offset <= 30; offset++)
+        {
+            var commit = new OffsetCommitRequest
+            {
+                GroupId = "g",
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic.Name,
+                        TopicId = topic.Id,
+                        Partitions = [new() { CommittedOffset = offset }],
+                    },
+                ],
+            };
+            Assert.Equal(ErrorCode.None, world.Call<OffsetCommitResponse>(cluster[1], commit)!.Topics[0].Partitions[0].ErrorCode);
+        }
+    }
+
+    private static long? FetchOffset(DamagedCluster cluster)
+    {
+        var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = null }] };
+        var group = cluster.World.Call<OffsetFetchResponse>(cluster[cluster.Partition.Leader], fetch)!.Groups[0];
+        return group.ErrorCode == ErrorCode.None ? group.Topics[0].Partitions[0].CommittedOffset : null;
     }
 
     private static void Damage(SegmentFiles files, int segment, Randomness random)
