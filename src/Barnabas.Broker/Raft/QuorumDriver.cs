@@ -253,6 +253,7 @@ public sealed class QuorumDriver
     {
         Loop.CheckOwned();
         Node.Controller.StateMachine.NowUs = Loop.NowUs;
+        Node.Controller.StateMachine.MayBeReplaced = Node.Raft.MayBeReplaced(NowMs);
         Node.Controller.Submit(operation, Loop.NowWallMs);
         OnWriteResult(Node.StateLog.Failure);
         Drain();

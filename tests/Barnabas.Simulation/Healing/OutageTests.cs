@@ -134,8 +134,8 @@ public sealed class OutageTests
     }
 
     // The fetches that were queued during the pause make the controller believe in its leadership.
-    [Fact]
-    public void Controller_that_was_replaced_during_a_pause_does_not_renew_the_session_of_its_broker()
+    [Theory, InlineData(0), InlineData(2_500), InlineData(4_000), InlineData(6_500), InlineData(14_000)]
+    public void Controller_that_was_replaced_during_a_pause_does_not_renew_the_session_of_its_broker(int pauseMs)
     {
         for (var seed = 0UL; seed < Seeds; seed++)
         {
@@ -145,15 +145,21 @@ public sealed class OutageTests
                 {
                     var host = world.Hosts.Single(each => each.Node!.Role.StartsWith("leader", StringComparison.Ordinal));
                     host.Loops.Hang(ThreadKind.Control);
-                    world.RunUntil(() => GetImage(world).Brokers.Find(host.Id)!.IsFenced, "the new controller fences the broker");
+                    world.RunFor(pauseMs);
                     world.Hosts.Where(other => other != host).ToList().ForEach(other => LastingFaults.Cut(world, host, other));
                     host.Loops.Hang(ThreadKind.None);
+                    world.RunUntil(() => GetImage(world).Brokers.Find(host.Id)!.IsFenced, "the new controller fences the broker");
                     world.RunFor(3_000, () => host.Node!.HasValidSession);
                     Assert.False(host.Node!.HasValidSession, $"seed {seed}");
                     world.Network.Heal();
                 },
                 ClusterKind.Combined,
-                settings: ("barnabas.healing.enable", "false")
+                settings:
+                [
+                    ("barnabas.healing.enable", "false"),
+                    ("broker.session.timeout.ms", "9000"),
+                    ("broker.heartbeat.interval.ms", "2000"),
+                ]
             );
         }
     }

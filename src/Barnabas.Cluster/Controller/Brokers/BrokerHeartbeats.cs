@@ -67,8 +67,8 @@ public static class BrokerHeartbeats
             stateMachine.Sessions.End(broker.Id);
         }
 
-        // A replaced controller can respond for some seconds, but cannot commit.
-        if (request.HasResigned && !after.IsFenced && decision.Count == 0)
+        // The response renews the broker's session. A replaced controller can respond for some seconds, but cannot commit.
+        if (stateMachine.MayBeReplaced && !after.IsFenced && decision.Count == 0)
         {
             decision.Add(new MetadataRecord(NoOpRecord.RecordType, 0, new NoOpRecord()));
         }
