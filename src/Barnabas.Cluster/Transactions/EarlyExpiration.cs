@@ -8,9 +8,8 @@ namespace Barnabas.Cluster.Transactions;
 /// </summary>
 internal sealed class EarlyExpiration
 {
-    // An application with fewer IDs in a partition, or with a smaller fraction of them, is not the cause.
-    private const int MinIds = 32,
-        MinFractionDivisor = 64;
+    // An application with fewer IDs in a partition is not the cause.
+    private const int MinIds = 32;
 
     private readonly HashSet<ulong> _applications;
 
@@ -23,9 +22,10 @@ internal sealed class EarlyExpiration
             CollectionsMarshal.GetValueRefOrAddDefault(counts, GetApplicationHash(transaction.Id), out _)++;
         }
 
-        var minCount = Math.Max(MinIds, all.Count / MinFractionDivisor);
-        _applications = [.. counts.Where(pair => pair.Value >= minCount).Select(pair => pair.Key)];
-        KeptCount = all.Count - (all.Count / 4);
+        // An application is the cause only if its IDs alone can free the quarter.
+        var quarter = all.Count / 4;
+        _applications = [.. counts.Where(pair => pair.Value >= Math.Max(MinIds, quarter)).Select(pair => pair.Key)];
+        KeptCount = all.Count - quarter;
     }
 
     /// <summary>The number of IDs at which early expiration stops.</summary>

@@ -67,6 +67,19 @@ public sealed class TransactionTimeoutTests
     }
 
     [Fact]
+    public void Early_expiration_does_not_blame_a_small_application_for_a_flood_without_a_pattern()
+    {
+        string[] flood = [.. from first in "ghijklmnopqrstuv" from second in "qrstuvwxyz" select $"flood-{first}{second}"];
+        string[] others = [.. Enumerable.Range(10, 40).Select(i => $"orders-{i}")];
+        Array.ForEach([.. flood, .. others], id => _fixture.Init(id));
+        _fixture.Advance(90_000);
+        _fixture.IsBudgetNearlyUsed = true;
+        _fixture.Advance(45_000);
+        var kept = _fixture.List(new()).TransactionStates.Select(each => each.TransactionalId);
+        Assert.Equal([.. flood[50..], .. others], kept.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Each_transaction_gets_the_full_timeout()
     {
         _fixture.Init("a", timeoutMs: 5_000);
