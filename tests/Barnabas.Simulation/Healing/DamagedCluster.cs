@@ -119,6 +119,32 @@ internal sealed class DamagedCluster
         }
     }
 
+    public void SetHealing(bool isEnabled) => SetConfig(resourceType: 4, "", "barnabas.healing.enable", $"{isEnabled}");
+
+    public void SetConfig(sbyte resourceType, string resourceName, string name, string value)
+    {
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = resourceType,
+                    ResourceName = resourceName,
+                    Configs = [new() { Name = name, Value = value }],
+                },
+            ],
+        };
+        World.Retry(
+            () =>
+                World
+                    .Call<IncrementalAlterConfigsResponse>(Array.FindLast(World.Hosts[..2], host => host.IsOpen)!, request)
+                    ?.Responses[0]
+                    .ErrorCode == ErrorCode.None,
+            "the change"
+        );
+    }
+
     /// <summary>Fetches from the leader as a consumer.</summary>
     public (ErrorCode Error, byte[] Batches) Fetch(long offset)
     {

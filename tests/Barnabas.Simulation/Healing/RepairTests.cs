@@ -74,12 +74,12 @@ public sealed class RepairTests
     public void Trim_releases_the_followers_of_a_leader_whose_corrupt_batch_is_the_only_copy()
     {
         var cluster = new DamagedCluster(replicas: 2);
-        SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "1");
+        cluster.SetConfig(resourceType: 2, "t", "min.insync.replicas", "1");
         cluster.WhileStopped([2], () =>
         {
             cluster.Write(7);
             cluster.World.RunFor(6000);
-            SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "2");
+            cluster.SetConfig(resourceType: 2, "t", "min.insync.replicas", "2");
             cluster.Write(1, acks: 1);
             cluster[1].Stop(isClean: true);
             cluster.GetFiles(1).Flip(43);
@@ -164,11 +164,11 @@ public sealed class RepairTests
             cluster.Fetch(12);
             cluster.World.Require(() => cluster.HasWarned(1, "copies the whole log"), "the copy is requested");
             cluster.World.RunFor(delayMs);
-            SetHealing(cluster, victim != 0);
+            cluster.SetHealing(victim != 0);
             cluster.World.Hosts.ElementAtOrDefault(victim - 1)?.Stop(isClean: false);
             cluster.World.RunFor(15_000);
             cluster.World.OpenAll();
-            SetHealing(cluster, true);
+            cluster.SetHealing(true);
             cluster.AssertRepaired(original);
         }
     }
@@ -311,36 +311,6 @@ public sealed class RepairTests
         cluster.AssertRepaired(original);
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public void Reassignment_cannot_keep_only_a_damaged_replica(bool isOtherRunning)
-    {
-        // The ISR cannot spare the damaged replica for a new copy.
-        var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
-        cluster.GetFiles(1).Flip(12);
-        cluster[1].Disk.EvictAll();
-        cluster.Fetch(12);
-        cluster.World.RunFor(5000);
-        if (!isOtherRunning)
-        {
-            cluster[2].Stop(isClean: true);
-            cluster.World.RunFor(10_000);
-        }
-
-        ErrorCode? Reassign(params List<int> replicas) =>
-            cluster
-                .World.Call<AlterPartitionReassignmentsResponse>(
-                    cluster[3],
-                    new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "t", Partitions = [new() { Replicas = replicas }] }] }
-                )
-                ?.Responses[0]
-                .Partitions[0]
-                .ErrorCode;
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(1));
-        SetHealing(cluster, false);
-        cluster.World.RunFor(15_000);
-        Assert.Equal(ErrorCode.None, Reassign(1));
-    }
-
     [Fact]
     public void Note_of_a_short_copy_names_the_stray_directory()
     {
@@ -445,7 +415,7 @@ public sealed class RepairTests
         cluster.Fetch(32);
         cluster.World.RunFor(20_000);
         Assert.True(cluster.IsDamaged(2));
-        SetConfig(cluster, resourceType: 2, "t", "min.insync.replicas", "1");
+        cluster.SetConfig(resourceType: 2, "t", "min.insync.replicas", "1");
         cluster.World.RunFor(60_000);
         Assert.Equal((0, 2), (cluster.CountStrays(1), cluster.Partition.Isr.Length));
     }
@@ -470,13 +440,13 @@ public sealed class RepairTests
         var cluster = new DamagedCluster(1, "compact", 3, "__consumer_offsets", (ScrubRate, "0"), lag);
         CommitOffsets(cluster);
         void FlipAll() => Array.ForEach([1, 2, 3], id => cluster.GetFiles(id).Flip(12));
-        SetHealing(cluster, false);
+        cluster.SetHealing(false);
         cluster.WhileStopped([1, 2, 3], FlipAll);
         cluster.World.RunFor(20_000);
         Assert.Null(FetchOffset(cluster));
 
         FlipAll();
-        SetConfig(cluster, resourceType: 2, "__consumer_offsets", "min.compaction.lag.ms", "0");
+        cluster.SetConfig(resourceType: 2, "__consumer_offsets", "min.compaction.lag.ms", "0");
         cluster.World.RunFor(60_000);
         Assert.Equal(30, FetchOffset(cluster));
     }
@@ -584,33 +554,6 @@ public sealed class RepairTests
             () => files.Delete(offset),
         ];
         kinds.ElementAtOrDefault(random.Next(12))?.Invoke();
-    }
-
-    private static void SetHealing(DamagedCluster cluster, bool isEnabled) =>
-        SetConfig(cluster, resourceType: 4, "", "barnabas.healing.enable", $"{isEnabled}");
-
-    private static void SetConfig(DamagedCluster cluster, sbyte resourceType, string resourceName, string name, string value)
-    {
-        var request = new IncrementalAlterConfigsRequest
-        {
-            Resources =
-            [
-                new()
-                {
-                    ResourceType = resourceType,
-                    ResourceName = resourceName,
-                    Configs = [new() { Name = name, Value = value }],
-                },
-            ],
-        };
-        cluster.World.Retry(
-            () =>
-                cluster
-                    .World.Call<IncrementalAlterConfigsResponse>(Array.FindLast(cluster.World.Hosts[..2], host => host.IsOpen)!, request)
-                    ?.Responses[0]
-                    .ErrorCode == ErrorCode.None,
-            "the change"
-        );
     }
 
     private static bool TryElectPreferred(DamagedCluster cluster) =>

@@ -132,6 +132,10 @@ internal sealed class Demotions
     public bool IsDamaged(TopicImage topic, int index, int brokerId) =>
         _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
 
+    /// <summary>Returns whether a replica is damaged, or its running broker has yet to send a heartbeat to this controller.</summary>
+    public bool MayBeDamaged(MetadataImage image, TopicImage topic, int index, int brokerId) =>
+        IsDamaged(topic, index, brokerId) || (image.IsActive(brokerId) && !_damaged.ContainsKey(brokerId));
+
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
         _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;
 

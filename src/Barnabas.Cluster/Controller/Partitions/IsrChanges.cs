@@ -65,10 +65,17 @@ public static class IsrChanges
         var isr = GetMembers(proposal).Select(member => member.BrokerId).ToImmutableArray();
         var before = topic!.Partitions[proposal.PartitionIndex];
 
+        var joining = isr.RemoveAll(before.Isr.Contains);
+        var kept = Reassignment.CompleteIfReady(image, before with { Isr = isr }).Replicas;
+        var removesLastIntact =
+            !joining.IsEmpty
+            && kept.Length < before.Replicas.Length
+            && kept.All(id => demotions.MayBeDamaged(image, topic, proposal.PartitionIndex, id));
+
         // Other joining replicas do not count, because a rejection would keep them out too.
         if (
-            isr.Except(before.Isr)
-                .Any(id => demotions.IsSpare(image, election, topic, proposal.PartitionIndex, [.. isr.Intersect(before.Isr)], id))
+            removesLastIntact
+            || joining.Any(id => demotions.IsSpare(image, election, topic, proposal.PartitionIndex, isr.RemoveRange(joining), id))
         )
         {
             return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.IneligibleReplica };

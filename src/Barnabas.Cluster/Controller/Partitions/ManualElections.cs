@@ -99,7 +99,8 @@ public static class ManualElections
     )
     {
         var partition = topic.Partitions[index];
-        var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
+        var preferred = partition.Replicas[0];
+        var hasLeader = type == Preferred ? partition.Leader == preferred : partition.Leader != PartitionImage.NoLeader;
         if (hasLeader)
         {
             return new ApiError(ErrorCode.ElectionNotNeeded, "The partition already has a suitable leader.");
@@ -111,7 +112,9 @@ public static class ManualElections
                 ? ApiError.None
                 : new ApiError(
                     ErrorCode.PreferredLeaderNotAvailable,
-                    $"Broker {partition.Replicas[0]} is offline or outside the ISR. Start it, and retry once it has caught up."
+                    stateMachine.Image.IsActive(preferred) && stateMachine.Demotions.IsDemoted(stateMachine.Image, topic, index, preferred)
+                        ? $"The replica on broker {preferred} is damaged or demoted. Run 'barnabas doctor' for the cause."
+                        : $"Broker {preferred} is offline or outside the ISR. Start it, and retry once it has caught up."
                 );
         }
 

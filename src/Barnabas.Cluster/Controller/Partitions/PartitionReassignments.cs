@@ -94,17 +94,9 @@ public static class PartitionReassignments
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{requested.PartitionIndex}.");
         }
 
-        // Even a stopped or damaged replica can have the only copy of some records, but not one that has yet to catch up.
-        IReadOnlyList<int> kept = requested.Replicas is { } target ? target : Reassignment.GetOriginalReplicas(partition);
-        var removesCopy = Reassignment.GetOriginalReplicas(partition).Union(partition.Isr).Except(kept).Any();
-        if (removesCopy && kept.Count > 0 && kept.All(id => stateMachine.Demotions.IsDamaged(topic, requested.PartitionIndex, id)))
+        if (CheckCopies(stateMachine, topic, requested) is { IsNone: false } damaged)
         {
-            return new ApiError(
-                ErrorCode.InvalidReplicaAssignment,
-                $"{name}-{requested.PartitionIndex} would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
-                    + "Keep another replica, or wait for the repair. "
-                    + "To give up the damaged records, set barnabas.healing.enable=false first."
-            );
+            return damaged;
         }
 
         if (requested.Replicas is not { } replicas)
@@ -136,5 +128,40 @@ public static class PartitionReassignments
         }
 
         return error;
+    }
+
+    // Even a stopped or damaged replica can have the only copy of some records, but not one that has yet to catch up. IsrChanges checks a
+    // reassignment that completes later.
+    private static ApiError CheckCopies(
+        ControllerStateMachine stateMachine,
+        TopicImage topic,
+        AlterPartitionReassignmentsRequest.ReassignablePartition requested
+    )
+    {
+        var (index, demotions) = (requested.PartitionIndex, stateMachine.Demotions);
+        var partition = topic.Partitions[index];
+        var original = Reassignment.GetOriginalReplicas(partition);
+        IReadOnlyList<int> kept = requested.Replicas is { } target ? target : original;
+        if (kept.Count == 0 || !original.Union(partition.Isr).Except(kept).Any())
+        {
+            return ApiError.None;
+        }
+
+        if (kept.All(id => demotions.IsDamaged(topic, index, id)))
+        {
+            return new ApiError(
+                ErrorCode.InvalidReplicaAssignment,
+                $"The partition would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
+                    + "Keep another replica, or wait for the repair. "
+                    + "To give up the damaged records, set barnabas.healing.enable=false first."
+            );
+        }
+
+        return kept.All(id => partition.Isr.Contains(id) && demotions.MayBeDamaged(stateMachine.Image, topic, index, id))
+            ? new ApiError(
+                ErrorCode.ReplicaNotAvailable,
+                "The controller is new, and does not know yet whether the remaining replicas are intact. Retry in a few seconds."
+            )
+            : ApiError.None;
     }
 }

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Cluster.Controller;
 
-/// <summary>Replays requests with replica lists, and compares the error codes with those that Kafka returned.</summary>
+/// <summary>Tests requests with replica lists. The recording has the error codes that Kafka returned.</summary>
 public sealed class ReplicaListTests
 {
     [Fact]
@@ -19,6 +19,26 @@ public sealed class ReplicaListTests
         Assert.All(lines.Where(line => line[0] != '#').Select(line => line.Split(' ')), words =>
             Assert.Equal((ErrorCode)short.Parse(words[0]), Send(fixture, words))
         );
+    }
+
+    [Fact]
+    public void New_controller_removes_a_replica_only_after_a_heartbeat_of_a_remaining_one()
+    {
+        using var fixture = new QuorumFixture().Format().Start();
+        fixture.Register();
+        var epoch = Register(fixture, 2);
+        fixture.SendHeartbeat(epoch, heartbeat => heartbeat.BrokerId = 2);
+        var request = QuorumFixture.CreateTopicRequest("g");
+        request.Topics[0].ReplicationFactor = 2;
+        fixture.Send<CreateTopicsResponse>(request);
+        fixture.Stop();
+        fixture.Start();
+
+        string[] keepsSecond = ["", "reassign", "0:2"];
+        Assert.Equal(ErrorCode.ReplicaNotAvailable, Send(fixture, keepsSecond));
+        fixture.SendHeartbeat(epoch, heartbeat => heartbeat.BrokerId = 2);
+        Assert.Equal(ErrorCode.None, Send(fixture, keepsSecond));
+        Assert.Equal([2], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
     }
 
     private static long Register(QuorumFixture fixture, int id)
