@@ -163,10 +163,12 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
     private bool Continue(ErrorCode? error, ErrorCode partitionError, string? overlap)
     {
         Invariant.SingleHolder.Require(error != ErrorCode.None || overlap is null, $"{overlap}");
-        var mayFailToRead = World.IsNearShortage || World.Corrupted.Contains($"{World.FaultedTopic}-{partition}");
+        var isExpectedReadError = World.Corrupted.Contains($"{World.FaultedTopic}-{partition}")
+            ? partitionError is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage
+            : partitionError == ErrorCode.KafkaStorageError && World.IsNearShortage;
         Invariant.ExpectedErrors.Require(
             error is null or ErrorCode.None or ErrorCode.ShareSessionNotFound
-                && (partitionError == ErrorCode.KafkaStorageError && mayFailToRead ? ErrorCode.None : partitionError)
+                && (isExpectedReadError ? ErrorCode.None : partitionError)
                     is ErrorCode.None
                         or ErrorCode.NotLeaderOrFollower
                         or ErrorCode.InvalidRecordState
