@@ -307,6 +307,12 @@ public sealed class BrokerLifecycle(
     private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done, List<BrokerHeartbeatRequest.LogEnd>? logEnds = null)
     {
         var sentUs = _sentUs = quorum.Dependencies.Clock.MonotonicUs;
+        if (Volatile.Read(ref _confirmedUs) != 0 && !IsConfirmed)
+        {
+            // A controller that was replaced during the same pause must not renew the session.
+            Resign();
+        }
+
         var resignations = Volatile.Read(ref _resignations);
         var request = new BrokerHeartbeatRequest
         {

@@ -253,7 +253,7 @@ public sealed class QuorumDriver
     {
         Loop.CheckOwned();
         Node.Controller.StateMachine.NowUs = Loop.NowUs;
-        Node.Controller.StateMachine.MayBeReplaced = Node.Raft.MayBeReplaced(NowMs);
+        Node.Controller.StateMachine.HasLostQuorum = Node.Raft.HasLostQuorum(NowMs);
         Node.Controller.Submit(operation, Loop.NowWallMs);
         OnWriteResult(Node.StateLog.Failure);
         Drain();

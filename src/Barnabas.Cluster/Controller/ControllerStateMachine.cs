@@ -28,8 +28,8 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <summary>The monotonic time of the current turn, in microseconds. The host sets it before each decision.</summary>
     public long NowUs { get; set; }
 
-    /// <summary>Whether the quorum may have elected another controller. The host sets it before each decision.</summary>
-    public bool MayBeReplaced { get; set; }
+    /// <summary>Whether this controller is about to step down for lack of a majority. The host sets it before each decision.</summary>
+    public bool HasLostQuorum { get; set; }
 
     /// <summary>The partition mutation quota of the current request's caller.</summary>
     internal ControllerMutationQuota PartitionQuota { get; set; } = ControllerMutationQuota.None;

@@ -225,8 +225,8 @@ public sealed class RaftNode
         ((LeaderRole)_role).OnFetch(key, offset, nowMs);
     }
 
-    /// <summary>Returns whether this node needs a commit to know that it still leads.</summary>
-    public bool MayBeReplaced(long nowMs) => _role is not LeaderRole leader || leader.MayBeReplaced(nowMs);
+    /// <summary>Returns whether this node leads only because it has yet to handle its check-quorum timeout.</summary>
+    public bool HasLostQuorum(long nowMs) => _role is LeaderRole leader && leader.HasLostQuorum(nowMs);
 
     /// <summary>Handles a request from another node. The reply is an effect, issued once the state that it reports is durable.</summary>
     /// <param name="message">The request.</param>

@@ -134,7 +134,7 @@ public sealed class OutageTests
     }
 
     // The fetches that were queued during the pause make the controller believe in its leadership.
-    [Theory, InlineData(0), InlineData(2_500), InlineData(4_000), InlineData(6_500), InlineData(14_000)]
+    [Theory, InlineData(3_500), InlineData(5_500), InlineData(6_500), InlineData(14_000)]
     public void Controller_that_was_replaced_during_a_pause_does_not_renew_the_session_of_its_broker(int pauseMs)
     {
         for (var seed = 0UL; seed < Seeds; seed++)

@@ -23,6 +23,12 @@ public static class BrokerHeartbeats
         Decision<MetadataRecord> decision
     )
     {
+        // After a pause, a heartbeat can precede the timeout at which this controller steps down.
+        if (stateMachine.HasLostQuorum)
+        {
+            return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.NotController };
+        }
+
         var image = stateMachine.Image;
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
@@ -67,8 +73,8 @@ public static class BrokerHeartbeats
             stateMachine.Sessions.End(broker.Id);
         }
 
-        // The response renews the broker's session. A replaced controller can respond for some seconds, but cannot commit.
-        if (stateMachine.MayBeReplaced && !after.IsFenced && decision.Count == 0)
+        // A replaced controller can respond for some seconds, but cannot commit.
+        if (request.HasResigned && !after.IsFenced && decision.Count == 0)
         {
             decision.Add(new MetadataRecord(NoOpRecord.RecordType, 0, new NoOpRecord()));
         }

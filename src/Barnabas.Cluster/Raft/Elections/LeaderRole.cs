@@ -15,9 +15,6 @@ internal sealed class LeaderRole : RaftRole
     private long _epochStart,
         _sinceMs,
         _nextAnnouncementMs;
-
-    // The end of the log when a majority was last late.
-    private long _lateOffset;
     private bool _needsVoterUpdate;
 
     public LeaderRole(RaftNode node, IReadOnlySet<int> electedBy)
@@ -41,11 +38,8 @@ internal sealed class LeaderRole : RaftRole
     /// <summary>Whether a record of this epoch is committed, and with it all records of earlier leaders.</summary>
     public bool HasCommitted => Node.HighWatermark > _epochStart;
 
-    /// <summary>
-    /// Whether the other voters may have elected another leader: a majority's fetches have been late, and no later record is committed.
-    /// Their return proves nothing, because they may have been queued during a pause of this node.
-    /// </summary>
-    public bool MayBeReplaced(long nowMs) => IsMajorityLate(nowMs) || Node.HighWatermark <= _lateOffset;
+    /// <summary>Returns whether a majority has been silent for so long that the next timeout ends the leadership.</summary>
+    public bool HasLostQuorum(long nowMs) => nowMs >= GetCheckQuorumDeadlineMs();
 
     public override void Enter(long nowMs)
     {
@@ -79,7 +73,7 @@ internal sealed class LeaderRole : RaftRole
 
     public override void OnTimeout(long nowMs)
     {
-        if (nowMs >= GetCheckQuorumDeadlineMs())
+        if (HasLostQuorum(nowMs))
         {
             StepDown(nowMs);
             return;
@@ -128,12 +122,13 @@ internal sealed class LeaderRole : RaftRole
     /// <summary>Records a fetch, which confirms that the replica has persisted everything below <paramref name="offset"/>.</summary>
     public void OnFetch(ReplicaKey key, long offset, long nowMs)
     {
-        var isVoter = Node.Voters.Find(key) is not null;
-        if (isVoter && IsMajorityLate(nowMs))
+        // A fetch that was queued during a pause of this node does not show that its sender still follows.
+        if (HasLostQuorum(nowMs))
         {
-            _lateOffset = Node.EndOffset;
+            return;
         }
 
+        var isVoter = Node.Voters.Find(key) is not null;
         Followers.OnFetch(key, offset, Node.EndOffset, nowMs, isVoter);
         if (isVoter)
         {
@@ -176,13 +171,9 @@ internal sealed class LeaderRole : RaftRole
     /// <summary>Returns the check-quorum deadline, at which a majority has been silent for too long. A single voter has none.</summary>
     private long GetCheckQuorumDeadlineMs()
     {
-        var lastFetchMs = GetMajorityFetchMs();
+        var lastFetchMs = GetMajorityValue(long.MaxValue, log => Math.Max(_sinceMs, log?.FetchedMs ?? 0));
         return lastFetchMs == long.MaxValue ? lastFetchMs : lastFetchMs + Node.Settings.Timeouts.CheckQuorumMs;
     }
-
-    private bool IsMajorityLate(long nowMs) => nowMs - GetMajorityFetchMs() >= Node.Settings.Timeouts.LateFetchMs;
-
-    private long GetMajorityFetchMs() => GetMajorityValue(long.MaxValue, log => Math.Max(_sinceMs, log?.FetchedMs ?? 0));
 
     /// <summary>Returns the highest value that a majority of the voters has reached.</summary>
     private long GetMajorityValue(long localValue, Func<FollowerLog?, long> getFollowerValue)

@@ -11,9 +11,6 @@ public sealed record RaftTimeouts(long ElectionMs = 1000, long MaxBackoffMs = 10
     /// </summary>
     public long CheckQuorumMs => FetchMs * 3 / 2;
 
-    /// <summary>The time without a fetch after which a voter may be about to start an election.</summary>
-    public long LateFetchMs => FetchMs * 3 / 4;
-
     /// <summary>The time without a fetch after which a leader resends BeginQuorumEpoch to a voter.</summary>
     public long AnnouncementIntervalMs => FetchMs / 2;
 }

@@ -228,24 +228,16 @@ public sealed class RaftNodeTests
         Assert.Equal((false, long.MaxValue), (node.IsVoter, node.NextDueMs));
     }
 
-    [Fact]
-    public void Leader_whose_majority_was_late_may_be_replaced_until_it_commits_a_later_record()
+    [Theory, InlineData(2_999, true), InlineData(3_000, false)]
+    public void Fetch_after_the_check_quorum_timeout_does_not_keep_the_leadership(long nowMs, bool leads)
     {
         var node = Leading(Alone);
         node.OnLogStored(11, 0);
-        Assert.False(node.MayBeReplaced(60_000));
         node.OnFetch(Other.Key, 11, 0);
         node.VoterChanges!.Add(Other, 0);
-        node.OnLogStored(12, 0);
-        node.OnFetch(Other.Key, 12, 1_000);
-        Assert.Equal((false, true), (node.MayBeReplaced(2_400), node.MayBeReplaced(2_500)));
-
-        node.OnFetch(Other.Key, 12, 2_500);
-        Assert.True(node.MayBeReplaced(2_500));
-        node.OnAppended(1);
-        node.OnLogStored(13, 2_500);
-        node.OnFetch(Other.Key, 13, 2_600);
-        Assert.False(node.MayBeReplaced(2_600));
+        node.OnFetch(Other.Key, 12, nowMs);
+        node.Tick(nowMs);
+        Assert.Equal(leads, node.IsLeader);
     }
 
     [Fact]
