@@ -8,8 +8,9 @@ namespace Barnabas.Cluster.Transactions;
 /// </summary>
 internal sealed class EarlyExpiration
 {
-    // An application with fewer IDs in a partition is not the cause.
-    private const int MinIds = 32;
+    // An application with fewer IDs in a partition, or with a smaller fraction of them, is not the cause.
+    private const int MinIds = 32,
+        MinFractionDivisor = 64;
 
     private readonly HashSet<ulong> _applications;
 
@@ -22,9 +23,12 @@ internal sealed class EarlyExpiration
             CollectionsMarshal.GetValueRefOrAddDefault(counts, GetApplicationHash(transaction.Id), out _)++;
         }
 
-        // An application is the cause only if its IDs alone can free the quarter.
+        var minCount = Math.Max(MinIds, all.Count / MinFractionDivisor);
+        var large = counts.Where(pair => pair.Value >= minCount).ToList();
+
+        // Applications that cannot free the quarter are not the cause either.
         var quarter = all.Count / 4;
-        _applications = [.. counts.Where(pair => pair.Value >= Math.Max(MinIds, quarter)).Select(pair => pair.Key)];
+        _applications = large.Sum(pair => pair.Value) >= quarter ? [.. large.Select(pair => pair.Key)] : [];
         KeptCount = all.Count - quarter;
     }
 
