@@ -52,6 +52,7 @@ internal sealed class BrokerRepair : BrokerFeature
             Report = message => broker.Log.Warn("healing", message),
             // A repair can end before anything lists its condition.
             OnFound = damage => history.Record(Describe(damage), FoundHoldMs),
+            OnLoading = ReportDamage,
             OnChanged = () =>
             {
                 ReportDamage();
@@ -129,10 +130,15 @@ internal sealed class BrokerRepair : BrokerFeature
     {
         lock (_reporting)
         {
-            var reported = Damage.Where(damage => damage.Replica.State.ReplicaCount > 1 && _broker.Live.Broker.IsHealingEnabled);
-            _lifecycle.ReportDamaged([
-                .. reported.Take(MaxReported).Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition, each.MinIsrForCopy)),
-            ]);
+            // A directory publishes its damage before it ends the loading.
+            var isEnabled = _broker.Live.Broker.IsHealingEnabled;
+            var isLoading = isEnabled && _directories.Values.Any(directory => directory.IsLoading);
+            var reported = Damage
+                .Where(damage => isEnabled && damage.Replica.State.ReplicaCount > 1)
+                .Take(MaxReported)
+                .Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition, each.MinIsrForCopy))
+                .ToArray();
+            _lifecycle.ReportDamaged(reported, isIncomplete: isLoading || reported.Length == MaxReported);
         }
     }
 }

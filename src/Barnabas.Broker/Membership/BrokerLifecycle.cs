@@ -46,6 +46,7 @@ public sealed class BrokerLifecycle(
     private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
     private volatile List<Uuid> _demoted = [];
     private (Uuid TopicId, int Partition, int MinIsrForCopy)[] _damaged = [];
+    private bool _isDamageIncomplete;
 
     // The number of resignations, how many of them the controller has responded to, and the end of its metadata at that time.
     private long _resignations,
@@ -211,14 +212,14 @@ public sealed class BrokerLifecycle(
         static (Uuid, sbyte) Identify(BrokerHeartbeatRequest.Impaired directory) => (directory.DirectoryId, directory.Cause);
     }
 
-    /// <summary>Reports all damaged replicas, which should not lead while others can.</summary>
-    public void ReportDamaged((Uuid TopicId, int Partition, int MinIsrForCopy)[] replicas)
+    /// <summary>Reports the damaged replicas, which should not lead while others can, and whether the broker may know more.</summary>
+    public void ReportDamaged((Uuid TopicId, int Partition, int MinIsrForCopy)[] replicas, bool isIncomplete)
     {
         lock (_lock)
         {
-            if (!replicas.SequenceEqual(_damaged) && !_wantsShutDown)
+            if (!(replicas.SequenceEqual(_damaged) && isIncomplete == _isDamageIncomplete) && !_wantsShutDown)
             {
-                _damaged = replicas;
+                (_damaged, _isDamageIncomplete) = (replicas, isIncomplete);
                 ReportDirectories();
             }
         }
@@ -335,6 +336,7 @@ public sealed class BrokerLifecycle(
                     MinIsrForCopy = each.MinIsrForCopy,
                 }),
             ],
+            IsDamageIncomplete = _isDamageIncomplete,
             MinInsyncReplicas = _impaired.MinInsyncReplicas,
             HasResigned = resignations != Volatile.Read(ref _settledResignations),
         };

@@ -28,6 +28,7 @@ public sealed class DirectoryRepair
     private int _attempts;
     private bool _isScrubbing;
     private volatile bool _isUsed,
+        _isLoading,
         _isStopped;
     private volatile ReplicaDamage[] _damage = [];
 
@@ -49,6 +50,9 @@ public sealed class DirectoryRepair
     /// <summary>The damaged replicas.</summary>
     public IReadOnlyList<ReplicaDamage> Damage => _damage;
 
+    /// <summary>Whether <see cref="Damage"/> may still lack corruption that was known before the start.</summary>
+    public bool IsLoading => _isLoading;
+
     /// <summary>The disk space that the running attempts may still need. Use it only on the owning loop.</summary>
     internal long ReservedBytes => _repairs.Values.Sum(repair => repair.ReservedBytes);
 
@@ -57,7 +61,8 @@ public sealed class DirectoryRepair
     {
         if (!_isScrubbing && replica.State.ReplicaCount > 1)
         {
-            _isScrubbing = true;
+            _isScrubbing = _isLoading = true;
+            _dependencies.OnLoading();
             Post(_scrubber.Start);
         }
 
@@ -109,6 +114,16 @@ public sealed class DirectoryRepair
             PublishSoon();
         }
     }
+
+    /// <summary>Publishes the corruption that the scrubber has confirmed after the start. Call it on the owning loop.</summary>
+    internal void EndLoading()
+    {
+        _damage = ListDamage();
+        _isLoading = false;
+        _dependencies.OnLoading();
+    }
+
+    private ReplicaDamage[] ListDamage() => [.. _repairs.Values.Select(repair => repair.Damage)];
 
     private void Post(Action action)
     {
@@ -190,7 +205,7 @@ public sealed class DirectoryRepair
     {
         if (!_isStopped)
         {
-            _damage = [.. _repairs.Values.Select(repair => repair.Damage)];
+            _damage = ListDamage();
             _dependencies.OnChanged();
             _scrubber.Store();
         }

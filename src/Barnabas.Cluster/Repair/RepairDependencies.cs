@@ -41,4 +41,7 @@ public sealed record RepairDependencies
 
     /// <summary>Called after <see cref="DirectoryRepair.Damage"/> has changed.</summary>
     public required Action OnChanged { get; init; }
+
+    /// <summary>Runs, on any thread, after <see cref="DirectoryRepair.IsLoading"/> has changed.</summary>
+    public required Action OnLoading { get; init; }
 }

@@ -109,11 +109,15 @@ internal sealed class Scrubber
     {
         List<PartitionOffset> corrupt = [];
         UseFile(() => (_next, corrupt) = _file.Load(), true);
-        for (var endUs = _loop.NowUs + InitialDelayUs; _loop.NowUs < endUs; )
+        var endUs = _loop.NowUs + InitialDelayUs;
+        while ((corrupt.Count > 0 && _loop.NowUs < endUs) || _suspects.Count > 0)
         {
             corrupt.RemoveAll(TryInspect);
-            await _steps.DelayAsync(corrupt.Count > 0 ? OpenPollUs : endUs - _loop.NowUs);
+            await _steps.DelayAsync(OpenPollUs);
         }
+
+        _owner.EndLoading();
+        await _steps.DelayAsync(Math.Max(0, endUs - _loop.NowUs));
     }
 
     private bool TryInspect(PartitionOffset place)
@@ -130,11 +134,12 @@ internal sealed class Scrubber
 
     private async Procedure<long?> InspectAsync()
     {
-        while (_suspects.TryDequeue(out var suspect))
+        while (_suspects.TryPeek(out var suspect))
         {
             // A read that starts in a gap continues in the next segment.
             var beganUs = _loop.NowUs;
             await CheckAsync(suspect.Replica, Math.Max(0, suspect.Offset), suspect.Offset < 0 ? int.MaxValue : 2, isPaced: false);
+            _suspects.Dequeue();
 
             // A reader can keep failing for a reason that is no corruption.
             new LoopTimer(_loop, () => _inspected.Remove(suspect.Replica)).Set(1000 + (IdleFactor * (_loop.NowUs - beganUs) / 1000));

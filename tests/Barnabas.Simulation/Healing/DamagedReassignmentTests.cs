@@ -7,64 +7,100 @@ namespace Barnabas.Simulation.Healing;
 [Trait("Category", "Slow")]
 public sealed class DamagedReassignmentTests
 {
-    // The ISR cannot spare the damaged replica for a new copy.
-    private readonly DamagedCluster _cluster = new(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
-    private readonly byte[] _original;
-
-    public DamagedReassignmentTests()
-    {
-        _original = _cluster.GetFiles(1).Bytes;
-        _cluster.GetFiles(1).Flip(12);
-        _cluster[1].Disk.EvictAll();
-        _cluster.Fetch(12);
-        _cluster.World.RunFor(5000);
-    }
-
     [Theory, InlineData(true), InlineData(false)]
     public void Reassignment_cannot_keep_only_a_damaged_replica(bool isOtherRunning)
     {
+        var (cluster, _) = DamageFirstReplica();
         if (!isOtherRunning)
         {
-            _cluster[2].Stop(isClean: true);
-            _cluster.World.RunFor(10_000);
+            cluster[2].Stop(isClean: true);
+            cluster.World.RunFor(10_000);
         }
 
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(1));
-        _cluster.SetHealing(false);
-        _cluster.World.RunFor(15_000);
-        Assert.Equal(ErrorCode.None, Reassign(1));
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, KeepFirstReplica(cluster));
+        cluster.SetHealing(false);
+        cluster.World.RunFor(15_000);
+        Assert.Equal(ErrorCode.None, KeepFirstReplica(cluster));
+        Assert.Equal([1], cluster.Partition.Replicas);
+    }
+
+    [Theory, InlineData(0), InlineData(100)]
+    public void Reassignment_to_a_stopped_damaged_replica_waits_for_its_repair(int diskDelayMs)
+    {
+        for (var seed = 1UL; seed <= 6; seed++)
+        {
+            var (cluster, original) = BeginReassignmentUnderNewController(seed);
+            cluster[1].Start();
+            cluster[1].Loops.DiskDelayUs = diskDelayMs * 1000;
+            cluster.World.RunFor(40_000);
+            cluster[1].Loops.DiskDelayUs = 0;
+            AssertCompletesAfterRepair(cluster, original);
+        }
     }
 
     [Fact]
-    public void Reassignment_to_a_stopped_damaged_replica_completes_only_after_its_repair()
+    public void Waiting_reassignment_admits_the_intact_replica_to_the_ISR()
     {
-        // The next controller never receives the report of the damage.
-        Array.ForEach(_cluster.World.Hosts, host => host.Stop(isClean: true));
-        _cluster[2].Start();
-        _cluster[3].Start();
-        _cluster.World.RunFor(20_000);
-        Assert.Equal(ErrorCode.None, Reassign(1));
-
-        _cluster.World.OpenAll();
-        _cluster.World.RunFor(60_000, () => _cluster.Partition.Replicas.Length == 1);
-        Assert.Equal([1], _cluster.Partition.Replicas);
-        Assert.Equal(_original, _cluster.Consume());
+        var (cluster, original) = BeginReassignmentUnderNewController(seed: 1);
+        cluster[2].Stop(isClean: true);
+        cluster[1].Start();
+        cluster.World.RunFor(30_000);
+        Assert.Equal(1, cluster.Partition.Leader);
+        cluster[2].Start();
+        AssertCompletesAfterRepair(cluster, original);
     }
 
     [Fact]
     public void Preferred_election_names_the_damage()
     {
+        var (cluster, _) = DamageFirstReplica();
         var request = new ElectLeadersRequest { TopicPartitions = [new() { Topic = "t", Partitions = [0] }] };
-        var result = _cluster.World.Call<ElectLeadersResponse>(_cluster[3], request)!.ReplicaElectionResults[0].PartitionResult[0];
+        var result = cluster.World.Call<ElectLeadersResponse>(cluster[3], request)!.ReplicaElectionResults[0].PartitionResult[0];
         Assert.Equal(ErrorCode.PreferredLeaderNotAvailable, result.ErrorCode);
         Assert.Contains("is damaged or demoted", result.ErrorMessage, StringComparison.Ordinal);
     }
 
-    private ErrorCode? Reassign(params List<int> replicas) =>
-        _cluster
+    // The ISR cannot spare the damaged replica for a new copy.
+    private static (DamagedCluster Cluster, byte[] Original) DamageFirstReplica(ulong seed = 1)
+    {
+        var cluster = new DamagedCluster(seed, policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
+        var original = cluster.GetFiles(1).Bytes;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.World.RunFor(5000);
+        return (cluster, original);
+    }
+
+    // The damaged replica's broker stays stopped, so the controller has no report of it.
+    private static (DamagedCluster Cluster, byte[] Original) BeginReassignmentUnderNewController(ulong seed)
+    {
+        var (cluster, original) = DamageFirstReplica(seed);
+        Array.ForEach(cluster.World.Hosts, host => host.Stop(isClean: true));
+        cluster[2].Start();
+        cluster[3].Start();
+        cluster.World.RunFor(20_000);
+        Assert.Equal(ErrorCode.None, KeepFirstReplica(cluster));
+        return (cluster, original);
+    }
+
+    // The lower minimum lets the damaged replica leave the ISR for its new copy.
+    private static void AssertCompletesAfterRepair(DamagedCluster cluster, byte[] original)
+    {
+        cluster.World.RunFor(20_000);
+        Assert.Equal(original, cluster.Consume());
+        cluster.Write(1);
+        cluster.SetConfig(resourceType: 2, "t", "min.insync.replicas", "1");
+        cluster.World.RunFor(60_000, () => cluster.Partition.Replicas.Length == 1);
+        Assert.Equal([1], cluster.Partition.Replicas);
+        Assert.Equal(original, cluster.Consume()[..original.Length]);
+    }
+
+    private static ErrorCode? KeepFirstReplica(DamagedCluster cluster) =>
+        cluster
             .World.Call<AlterPartitionReassignmentsResponse>(
-                _cluster[3],
-                new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "t", Partitions = [new() { Replicas = replicas }] }] }
+                cluster[3],
+                new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "t", Partitions = [new() { Replicas = [1] }] }] }
             )
             ?.Responses[0]
             .Partitions[0]

@@ -25,12 +25,19 @@ internal sealed class Demotions
     // Each value is the size that an ISR must keep if the replica leaves it for a new copy, or 0 if it stays.
     private readonly Dictionary<int, Dictionary<(Uuid TopicId, int Index), int>> _damaged = [];
 
+    // The brokers whose last heartbeat has listed all damage that they know.
+    private readonly HashSet<int> _complete = [];
+
+    /// <summary>Whether a report has shown more replicas to be intact. The caller resets it once it has acted on that.</summary>
+    public bool HasNewIntactReplicas { get; set; }
+
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear()
     {
         _reports.Clear();
         _links.Clear();
         _damaged.Clear();
+        _complete.Clear();
     }
 
     /// <summary>Stores the report of a heartbeat, and returns the directories whose replicas are kept out of ISRs.</summary>
@@ -42,8 +49,7 @@ internal sealed class Demotions
         }
 
         _links.Add(image, heartbeat.BrokerId, heartbeat.LostFollowers, IsDiskStalling);
-        var damaged = _damaged[heartbeat.BrokerId] = [];
-        heartbeat.DamagedReplicas.ForEach(replica => damaged[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
+        AddDamage(heartbeat);
         _reports.Remove(heartbeat.BrokerId, out var earlier);
         if (heartbeat.ImpairedLogDirs.Count == 0)
         {
@@ -132,9 +138,24 @@ internal sealed class Demotions
     public bool IsDamaged(TopicImage topic, int index, int brokerId) =>
         _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
 
-    /// <summary>Returns whether a replica is damaged, or its running broker has yet to send a heartbeat to this controller.</summary>
-    public bool MayBeDamaged(MetadataImage image, TopicImage topic, int index, int brokerId) =>
-        IsDamaged(topic, index, brokerId) || (image.IsActive(brokerId) && !_damaged.ContainsKey(brokerId));
+    /// <summary>Returns whether this controller has a complete list of a broker's damaged replicas.</summary>
+    public bool KnowsDamage(int brokerId) => _complete.Contains(brokerId);
+
+    private void AddDamage(BrokerHeartbeatRequest heartbeat)
+    {
+        var earlier = _damaged.GetValueOrDefault(heartbeat.BrokerId);
+        var damaged = _damaged[heartbeat.BrokerId] = [];
+        heartbeat.DamagedReplicas.ForEach(replica => damaged[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
+        HasNewIntactReplicas |= earlier?.Keys.All(damaged.ContainsKey) == false;
+        if (heartbeat.IsDamageIncomplete)
+        {
+            _complete.Remove(heartbeat.BrokerId);
+        }
+        else
+        {
+            HasNewIntactReplicas |= _complete.Add(heartbeat.BrokerId);
+        }
+    }
 
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
         _links.IsDemoted(brokerId) || FindCause(image, topic, topic.Partitions[index], brokerId) != Impairment.None;

@@ -65,23 +65,17 @@ public static class IsrChanges
         var isr = GetMembers(proposal).Select(member => member.BrokerId).ToImmutableArray();
         var before = topic!.Partitions[proposal.PartitionIndex];
 
-        var joining = isr.RemoveAll(before.Isr.Contains);
-        var kept = Reassignment.CompleteIfReady(image, before with { Isr = isr }).Replicas;
-        var removesLastIntact =
-            !joining.IsEmpty
-            && kept.Length < before.Replicas.Length
-            && kept.All(id => demotions.MayBeDamaged(image, topic, proposal.PartitionIndex, id));
-
         // Other joining replicas do not count, because a rejection would keep them out too.
         if (
-            removesLastIntact
-            || joining.Any(id => demotions.IsSpare(image, election, topic, proposal.PartitionIndex, isr.RemoveRange(joining), id))
+            isr.Except(before.Isr)
+                .Any(id => demotions.IsSpare(image, election, topic, proposal.PartitionIndex, [.. isr.Intersect(before.Isr)], id))
         )
         {
             return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.IneligibleReplica };
         }
 
-        var partition = election.ApplyIsr(topic, proposal.PartitionIndex, isr, proposal.LeaderRecoveryState == Recovering, decision);
+        var isRecovering = proposal.LeaderRecoveryState == Recovering;
+        var partition = election.ApplyIsr(topic, proposal.PartitionIndex, isr, isRecovering, demotions, decision);
         if (partition.Leader != brokerId)
         {
             // The ISR change completed a reassignment that removed this leader.

@@ -121,7 +121,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>Changes the replica set. Returns false if the new ISR has no current ISR member and unclean election is disabled.</summary>
-    public bool Assign(TopicImage topic, int index, PartitionImage desired, Decision<MetadataRecord> decision)
+    public bool Assign(TopicImage topic, int index, PartitionImage desired, Demotions demotions, Decision<MetadataRecord> decision)
     {
         var before = topic.Partitions[index];
         if (!desired.Isr.IsEmpty && !desired.Isr.Any(before.Isr.Contains) && !AllowsUncleanElection(topic.Name))
@@ -129,7 +129,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             return false;
         }
 
-        if (ComputeChange(topic.Name, before, Reassignment.CompleteIfReady(image, desired), NoBroker, allowUnclean: null) is { } change)
+        var after = Reassignment.CompleteIfReady(image, topic, index, desired, demotions);
+        if (ComputeChange(topic.Name, before, after, NoBroker, allowUnclean: null) is { } change)
         {
             Add(topic, index, change, decision);
         }
@@ -146,11 +147,22 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         int index,
         ImmutableArray<int> isr,
         bool isRecovering,
+        Demotions demotions,
         Decision<MetadataRecord> decision
     )
     {
         var partition = topic.Partitions[index];
-        var desired = Reassignment.CompleteIfReady(image, partition with { Isr = isr, IsRecovering = isRecovering });
+        var desired = Reassignment.CompleteIfReady(
+            image,
+            topic,
+            index,
+            partition with
+            {
+                Isr = isr,
+                IsRecovering = isRecovering,
+            },
+            demotions
+        );
         if (ComputeChange(topic.Name, partition, desired, NoBroker, allowUnclean: false) is not { } change)
         {
             return partition;

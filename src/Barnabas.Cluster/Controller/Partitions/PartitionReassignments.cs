@@ -65,6 +65,22 @@ public static class PartitionReassignments
         };
     }
 
+    /// <summary>Completes the reassignments that have waited for an intact replica.</summary>
+    internal static void CompleteWaiting(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
+    {
+        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
+        foreach (var topic in stateMachine.Image.Topics.All)
+        {
+            for (var i = 0; i < topic.Partitions.Length; i++)
+            {
+                if (topic.Partitions[i] is { RemovingReplicas.IsEmpty: false, Leader: not PartitionImage.NoLeader } partition)
+                {
+                    election.ApplyIsr(topic, i, partition.Isr, partition.IsRecovering, stateMachine.Demotions, decision);
+                }
+            }
+        }
+    }
+
     private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) =>
         new()
         {
@@ -82,36 +98,43 @@ public static class PartitionReassignments
         Decision<MetadataRecord> decision
     )
     {
-        var image = stateMachine.Image;
+        var (image, index, demotions) = (stateMachine.Image, requested.PartitionIndex, stateMachine.Demotions);
         var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
         if (image.Topics.Find(name) is not { } topic)
         {
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"There is no topic '{name}'. Check the name.");
         }
 
-        if (topic.Find(requested.PartitionIndex) is not { } partition)
+        if (topic.Find(index) is not { } partition)
         {
-            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{requested.PartitionIndex}.");
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{index}.");
         }
 
-        if (CheckCopies(stateMachine, topic, requested) is { IsNone: false } damaged)
+        // Even a stopped or damaged replica can have the only copy of some records, but not one that has yet to catch up.
+        IReadOnlyList<int> kept = requested.Replicas is { } target ? target : Reassignment.GetOriginalReplicas(partition);
+        var removesCopy = Reassignment.GetOriginalReplicas(partition).Union(partition.Isr).Except(kept).Any();
+        if (removesCopy && kept.Count > 0 && kept.All(id => demotions.IsDamaged(topic, index, id)))
         {
-            return damaged;
+            return new ApiError(
+                ErrorCode.InvalidReplicaAssignment,
+                $"The partition would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
+                    + "Keep another replica, or wait for the repair. "
+                    + "To give up the damaged records, set barnabas.healing.enable=false first."
+            );
         }
 
         if (requested.Replicas is not { } replicas)
         {
             return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
-                : election.Assign(topic, requested.PartitionIndex, Reassignment.Revert(image, partition), decision) ? ApiError.None
+                : election.Assign(topic, index, Reassignment.Revert(image, partition), demotions, decision) ? ApiError.None
                 : new ApiError(
                     ErrorCode.InvalidReplicaAssignment,
-                    $"No original replica of {name}-{requested.PartitionIndex} is in the ISR. Wait until one catches up, "
-                        + "then cancel the reassignment."
+                    $"No original replica of {name}-{index} is in the ISR. Wait until one catches up, " + "then cancel the reassignment."
                 );
         }
 
-        var expected = new ReplicaLists(requested.PartitionIndex, 1, replicas.Count) { CurrentBrokers = partition.Replicas };
-        var error = expected.Validate(image, [(requested.PartitionIndex, replicas)]);
+        var expected = new ReplicaLists(index, 1, replicas.Count) { CurrentBrokers = partition.Replicas };
+        var error = expected.Validate(image, [(index, replicas)]);
         error = error.IsNone ? TopicPolicy.FindError(policy => policy.CheckReassignment(image, name, partition, replicas)) : error;
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
         if (error.IsNone && !mayChangeFactor && replicas.Count != factor)
@@ -124,44 +147,9 @@ public static class PartitionReassignments
 
         if (error.IsNone)
         {
-            election.Assign(topic, requested.PartitionIndex, Reassignment.Begin(image, partition, replicas), decision);
+            election.Assign(topic, index, Reassignment.Begin(image, partition, replicas), demotions, decision);
         }
 
         return error;
-    }
-
-    // Even a stopped or damaged replica can have the only copy of some records, but not one that has yet to catch up. IsrChanges checks a
-    // reassignment that completes later.
-    private static ApiError CheckCopies(
-        ControllerStateMachine stateMachine,
-        TopicImage topic,
-        AlterPartitionReassignmentsRequest.ReassignablePartition requested
-    )
-    {
-        var (index, demotions) = (requested.PartitionIndex, stateMachine.Demotions);
-        var partition = topic.Partitions[index];
-        var original = Reassignment.GetOriginalReplicas(partition);
-        IReadOnlyList<int> kept = requested.Replicas is { } target ? target : original;
-        if (kept.Count == 0 || !original.Union(partition.Isr).Except(kept).Any())
-        {
-            return ApiError.None;
-        }
-
-        if (kept.All(id => demotions.IsDamaged(topic, index, id)))
-        {
-            return new ApiError(
-                ErrorCode.InvalidReplicaAssignment,
-                $"The partition would keep only damaged replicas, on broker {string.Join(" and ", kept)}. "
-                    + "Keep another replica, or wait for the repair. "
-                    + "To give up the damaged records, set barnabas.healing.enable=false first."
-            );
-        }
-
-        return kept.All(id => partition.Isr.Contains(id) && demotions.MayBeDamaged(stateMachine.Image, topic, index, id))
-            ? new ApiError(
-                ErrorCode.ReplicaNotAvailable,
-                "The controller is new, and does not know yet whether the remaining replicas are intact. Retry in a few seconds."
-            )
-            : ApiError.None;
     }
 }

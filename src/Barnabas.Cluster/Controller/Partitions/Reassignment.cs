@@ -44,15 +44,23 @@ internal static class Reassignment
 
     /// <summary>
     /// Completes the reassignment if possible. All added replicas must be in the ISR; if the replication factor decreases, all remaining
-    /// replicas must be.
+    /// replicas must be. A replica is removed only if an intact one remains: a new copy, or one whose broker has reported no damage.
     /// </summary>
-    public static PartitionImage CompleteIfReady(MetadataImage image, PartitionImage partition)
+    public static PartitionImage CompleteIfReady(
+        MetadataImage image,
+        TopicImage topic,
+        int index,
+        PartitionImage partition,
+        Demotions demotions
+    )
     {
         var adding = partition.AddingReplicas;
         var removing = partition.RemovingReplicas;
         var replicas = partition.Replicas.RemoveAll(removing.Contains);
         var needed = removing.Length > adding.Length ? replicas : adding;
-        return !IsInProgress(partition) || !needed.All(partition.Isr.Contains)
+        bool IsIntact(int id) =>
+            partition.Isr.Contains(id) && !demotions.IsDamaged(topic, index, id) && (adding.Contains(id) || demotions.KnowsDamage(id));
+        return !IsInProgress(partition) || !needed.All(partition.Isr.Contains) || !(removing.IsEmpty || replicas.Any(IsIntact))
             ? partition
             : WithReplicas(image, partition, replicas) with
             {

@@ -60,7 +60,8 @@ public static class InternalTopicReplicas
                 // Rotate the replica list, so that the preferred leaders are spread over the brokers.
                 List<int> replicas = [.. partition.Replicas.Union(spread.PlaceWithLeader(leader, factor)).Take(factor)];
                 var first = i % factor;
-                election.Assign(topic, i, Reassignment.Begin(image, partition, [.. replicas[first..], .. replicas[..first]]), decision);
+                var desired = Reassignment.Begin(image, partition, [.. replicas[first..], .. replicas[..first]]);
+                election.Assign(topic, i, desired, stateMachine.Demotions, decision);
                 started++;
             }
         }

@@ -22,7 +22,7 @@ public sealed class ReplicaListTests
     }
 
     [Fact]
-    public void New_controller_removes_a_replica_only_after_a_heartbeat_of_a_remaining_one()
+    public void New_controller_removes_a_replica_only_after_a_complete_report_of_a_remaining_one()
     {
         using var fixture = new QuorumFixture().Format().Start();
         fixture.Register();
@@ -34,10 +34,10 @@ public sealed class ReplicaListTests
         fixture.Stop();
         fixture.Start();
 
-        string[] keepsSecond = ["", "reassign", "0:2"];
-        Assert.Equal(ErrorCode.ReplicaNotAvailable, Send(fixture, keepsSecond));
+        Assert.Equal(ErrorCode.None, Send(fixture, ["", "reassign", "0:2"]));
+        fixture.SendHeartbeat(epoch, heartbeat => (heartbeat.BrokerId, heartbeat.IsDamageIncomplete) = (2, true));
+        Assert.Equal([2, 1], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
         fixture.SendHeartbeat(epoch, heartbeat => heartbeat.BrokerId = 2);
-        Assert.Equal(ErrorCode.None, Send(fixture, keepsSecond));
         Assert.Equal([2], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
     }
 
