@@ -120,6 +120,45 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
         return ranges;
     }
 
+    /// <summary>
+    /// Returns the position of the first batch that ends at or after the log start offset, even if earlier bytes are corrupt. Returns 0 if
+    /// corrupt bytes before that batch may hide a record that is not deleted. The caller keeps the segment open.
+    /// </summary>
+    internal static int FindLogStart(LogView view, Segment segment)
+    {
+        var nextOffset = view.GetNextOffset(view.FindSegmentIndex(segment.BaseOffset));
+        return view.LogStartOffset > segment.BaseOffset
+            ? new SegmentScan(segment, segment.Data, segment.SizeBytes, LogConfig.Default, nextOffset).SkipTo(view.LogStartOffset)
+            : 0;
+    }
+
+    private int SkipTo(long offset)
+    {
+        var position = 0;
+        while (position < fileBytes)
+        {
+            if (TryReadBatch(position, out var batch) && !IsMisplaced(position, batch))
+            {
+                if (batch.LastOffset >= offset)
+                {
+                    break;
+                }
+
+                (_next, position) = (batch.LastOffset + 1, position + (int)batch.SizeBytes);
+            }
+            else if (FindCorruptRanges(position, position) is [var range] && range.NextOffset <= offset)
+            {
+                position = range.EndPosition;
+            }
+            else
+            {
+                return 0;
+            }
+        }
+
+        return position;
+    }
+
     private bool CanFollow(in StoredBatch batch) =>
         batch.LastOffset >= batch.BaseOffset
         && batch.BaseOffset >= _next

@@ -2,6 +2,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Epochs;
+using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Tiering;
@@ -27,13 +28,15 @@ public sealed class SegmentUpload : IByteSource
         MaxDigests = 256;
 
     private readonly Segment _segment;
+    private readonly int _skippedBytes;
     private readonly List<BatchDigest> _digests = [];
     private long _recordsEnd;
     private int _maxEpoch;
 
-    private SegmentUpload(Segment segment, long endOffset)
+    private SegmentUpload(Segment segment, long endOffset, int skippedBytes)
     {
         _segment = segment;
+        _skippedBytes = skippedBytes;
         _recordsEnd = segment.BaseOffset;
         EndOffset = endOffset;
     }
@@ -43,12 +46,12 @@ public sealed class SegmentUpload : IByteSource
     /// <summary>The base offset of the next segment.</summary>
     public long EndOffset { get; }
 
-    public int SizeBytes => _segment.SizeBytes;
+    public int SizeBytes => _segment.SizeBytes - _skippedBytes;
 
     /// <summary>The largest timestamp, or the file's time if the records have none.</summary>
     public long MaxTimestampMs { get; private set; }
 
-    /// <summary>Whether some offsets have no batch, as after compaction.</summary>
+    /// <summary>Whether some offsets have no batch, as after compaction, or if deleted batches are omitted.</summary>
     public bool HasGaps { get; private set; }
 
     /// <summary>Called on the uploading thread before each read. Only that thread sets it.</summary>
@@ -100,22 +103,21 @@ public sealed class SegmentUpload : IByteSource
         }
 
         var segment = view.Segments[index];
-        var upload = new SegmentUpload(segment, view.GetNextOffset(index));
-        var indexed = upload.Scan(chunkBytes / IndexEntriesPerChunk, Math.Max(chunkBytes, (upload.SizeBytes / MaxDigests) + 1));
-        var history = view.Epochs.TruncatedTo(upload._recordsEnd);
-        if (upload._recordsEnd < upload.EndOffset)
+        try
         {
-            // Replicas disagree on where in a gap an epoch begins. All accept a segment that gives the whole gap to the later epoch.
-            history = history.With(view.Epochs.GetEpochAt(upload.EndOffset), upload._recordsEnd);
-            upload.HasGaps = true;
+            return new SegmentUpload(segment, view.GetNextOffset(index), skippedBytes: 0).Complete(view, snapshot, chunkBytes);
         }
+        catch (CorruptLogException)
+        {
+            // No repair replaces deleted batches. A copy without them starts with a gap, like a compacted segment.
+            var skippedBytes = FindLogStart(view, segment);
+            if (skippedBytes == 0)
+            {
+                throw;
+            }
 
-        upload.MaxTimestampMs = indexed.RetentionTimestampMs;
-        upload.Epochs = [.. history.StartingAt(segment.BaseOffset).Entries];
-        upload.Indexes = [indexed.Offsets.ToBytes(), indexed.Times.ToBytes(), snapshot, history.ToBytes(), segment.Transactions.ToBytes()];
-        return history.Latest >= upload._maxEpoch
-            ? upload
-            : throw upload.CreateException($"has the leader epoch {upload._maxEpoch}, which the epoch history lacks there");
+            return new SegmentUpload(segment, view.GetNextOffset(index), skippedBytes).Complete(view, snapshot, chunkBytes);
+        }
     }
 
     /// <inheritdoc/>
@@ -130,6 +132,7 @@ public sealed class SegmentUpload : IByteSource
         try
         {
             var length = (int)Math.Min(buffer.Length, SizeBytes - position);
+            position += _skippedBytes;
             CorruptLogException.ThrowIfShort(
                 _segment.Data,
                 position + _segment.Data.ReadUncached(buffer[..length], position),
@@ -141,6 +144,42 @@ public sealed class SegmentUpload : IByteSource
         {
             _segment.Lease.Release();
         }
+    }
+
+    private static int FindLogStart(LogView view, Segment segment)
+    {
+        if (!segment.Lease.TryRetain())
+        {
+            return 0;
+        }
+
+        try
+        {
+            return SegmentScan.FindLogStart(view, segment);
+        }
+        finally
+        {
+            segment.Lease.Release();
+        }
+    }
+
+    private SegmentUpload Complete(LogView view, byte[] snapshot, int chunkBytes)
+    {
+        var indexed = Scan(chunkBytes / IndexEntriesPerChunk, Math.Max(chunkBytes, (SizeBytes / MaxDigests) + 1));
+        var history = view.Epochs.TruncatedTo(_recordsEnd);
+        if (_recordsEnd < EndOffset)
+        {
+            // Replicas disagree on where in a gap an epoch begins. All accept a segment that gives the whole gap to the later epoch.
+            history = history.With(view.Epochs.GetEpochAt(EndOffset), _recordsEnd);
+            HasGaps = true;
+        }
+
+        MaxTimestampMs = indexed.RetentionTimestampMs;
+        Epochs = [.. history.StartingAt(StartOffset).Entries];
+        Indexes = [indexed.Offsets.ToBytes(), indexed.Times.ToBytes(), snapshot, history.ToBytes(), _segment.Transactions.ToBytes()];
+        return history.Latest >= _maxEpoch
+            ? this
+            : throw CreateException($"has the leader epoch {_maxEpoch}, which the epoch history lacks there");
     }
 
     // The local indexes are not uploaded: they are denser than chunks need, and no checksum protects them.
@@ -160,7 +199,7 @@ public sealed class SegmentUpload : IByteSource
                 bytes = bytes.Length < StoredBatch.HeaderBytes ? buffer.Span[..Read(buffer.Span, position)] : bytes;
                 if (!StoredBatch.TryRead(bytes, out var batch) || batch.SizeBytes > SizeBytes - position)
                 {
-                    throw CreateException($"has no valid batch at byte {position}");
+                    throw CreateException($"has no valid batch at byte {_skippedBytes + position}");
                 }
 
                 var size = (int)batch.SizeBytes;
@@ -170,7 +209,7 @@ public sealed class SegmentUpload : IByteSource
                 }
 
                 bytes = size > bytes.Length ? buffer.Span[..Read(buffer.Span, position)] : bytes;
-                Validate(batch, bytes[..size], position);
+                Validate(batch, bytes[..size], _skippedBytes + position);
                 if (position - pending.Position >= digestBytes)
                 {
                     _digests.Add(pending.Digest);
