@@ -5,10 +5,12 @@ using Barnabas.Broker.Features;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Repair;
 using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Healing;
 
@@ -49,6 +51,10 @@ internal sealed class BrokerRepair : BrokerFeature
             IsEnabled = () => broker.Live.Broker.IsHealingEnabled,
             GetScrubRate = () => broker.Live.Broker.Long("barnabas.log.scrub.bytes.per.second"),
             Fetch = Fetch,
+            FindCopyCommand = replica =>
+                replica.State.Config.Mirror is { State: not (MirrorState.Promoting or MirrorState.Promoted) } mirror
+                    ? $"barnabas mirror resync {mirror.Mirror} {replica.Partition.Topic}"
+                    : null,
             Report = message => broker.Log.Warn("healing", message),
             // A repair can end before anything lists its condition.
             OnFound = damage => history.Record(Describe(damage), FoundHoldMs),

@@ -33,6 +33,9 @@ public sealed record RepairDependencies
     /// <summary>Fetches a partition's batches at an offset from a broker, which need not be its leader.</summary>
     public required Action<int, Replica, long, Action<PeerBatches>> Fetch { get; init; }
 
+    /// <summary>Returns <see cref="ReplicaDamage.CopyCommand"/>.</summary>
+    public required Func<Replica, string?> FindCopyCommand { get; init; }
+
     /// <summary>Reports a message to the operator.</summary>
     public required Action<string> Report { get; init; }
 

@@ -35,17 +35,25 @@ public enum RepairState
 /// <param name="State">The state of its repair.</param>
 public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairState State)
 {
+    private const string NoIntactCopySection = "'When no copy is intact' in docs/reference/disk-recovery.md";
+
     /// <summary>The size that the ISR must keep if the replica asks to leave it for a new copy; otherwise 0.</summary>
     public int MinIsrForCopy { get; init; }
+
+    /// <summary>The command that copies a read-only topic from another cluster again, or null. Such a topic cannot be trimmed.</summary>
+    public string? CopyCommand { get; init; }
 
     /// <summary>What the operator must do, or null if the repair needs no help.</summary>
     public string? Advice =>
         State switch
         {
-            RepairState.NoIntactCopy => "follow 'When no copy is intact' in docs/reference/disk-recovery.md",
+            RepairState.NoIntactCopy when CopyCommand is not null =>
+                $"start all replicas, or copy the topic from its source again with '{CopyCommand}'; see {NoIntactCopySection}",
+            RepairState.NoIntactCopy => $"follow {NoIntactCopySection}",
             RepairState.Denied => "grant the brokers' principal READ on the topic",
             RepairState.AwaitsController => "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
-            RepairState.NoSpace when Replica.State.Config.Cleanup == CleanupPolicy.Compact => "free some disk space",
+            RepairState.NoSpace when CopyCommand is not null || Replica.State.Config.Cleanup == CleanupPolicy.Compact =>
+                "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",
             RepairState.Disabled => "set barnabas.healing.enable=true",
             _ => null,

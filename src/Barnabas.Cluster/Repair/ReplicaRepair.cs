@@ -96,6 +96,7 @@ internal sealed class ReplicaRepair
         Damage = new ReplicaDamage(_replica, first, isPatient ? RepairState.Repairing : state ?? RepairState.Repairing)
         {
             MinIsrForCopy = leavesIsr ? minIsr : 0,
+            CopyCommand = _dependencies.FindCopyCommand(_replica),
         };
         _replica.RepairOutlook = state switch
         {

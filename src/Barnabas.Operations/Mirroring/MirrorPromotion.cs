@@ -17,6 +17,8 @@ namespace Barnabas.Operations.Mirroring;
 /// <param name="selects">Returns whether a topic is to be promoted.</param>
 internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicate<string> selects)
 {
+    private const string Force = "add --force to promote what this cluster has";
+
     /// <summary>Whether the promotion proceeds without the source, at the price of the records that are not mirrored.</summary>
     public bool IsForced { get; init; }
 
@@ -42,7 +44,6 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// <summary>Returns what prevents the promotion and does not end by waiting.</summary>
     public IEnumerable<string> FindProblems(MirrorStatus status)
     {
-        const string Force = "add --force to promote what this cluster has";
         var topics = Select(status);
         if (!IsForced && status.Definition.IsPaused && topics.Exists(topic => topic.State == MirrorState.Mirroring))
         {
@@ -94,14 +95,36 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         }
     }
 
+    /// <summary>
+    /// Returns a message for each waiting topic that has a partition without an intact replica: a warning if the promotion is forced, and
+    /// otherwise a reason to reject it. A forced promotion must not wait for the result.
+    /// </summary>
+    public async Task<List<string>> FindDamageAsync(MirrorStatus status, CancellationToken cancellationToken)
+    {
+        var timeout = TimeSpan.FromSeconds(IsForced ? 2 : 10);
+        var damage = await mirrors.FindDamageAsync(Select(status).Where(IsWaiting), timeout, cancellationToken).ConfigureAwait(false);
+        return damage.ConvertAll(each =>
+            IsForced
+                ? $"{each.Problem}. Consumers stop at the offsets that 'barnabas doctor' names, and a promoted topic cannot be resynced"
+                : $"{each.Problem}; unless 'barnabas doctor' shows a repair in progress, "
+                    + $"run 'barnabas mirror resync {name} {each.Topic}', or {Force}"
+        );
+    }
+
     /// <summary>Promotes the topics. It waits for as long as the source or a broker needs.</summary>
     /// <param name="onWait">Receives the reason for each wait, many times a second.</param>
     /// <param name="cancellationToken">Ends the wait. Promotions that have begun continue.</param>
     /// <returns>The status before the leaders stopped fetching, and the status after the promotion.</returns>
-    /// <exception cref="BarnabasException">A topic fails, or the mirror is paused, before the promotion begins.</exception>
+    /// <exception cref="BarnabasException">A topic fails or is damaged, or the mirror is paused, before the promotion begins.</exception>
     public async Task<(MirrorStatus Before, MirrorStatus After)> RunAsync(Action<string> onWait, CancellationToken cancellationToken)
     {
         var before = await WaitForSourceAsync(IdleTime).ConfigureAwait(false);
+
+        // The brokers may have found damage during the wait.
+        if (!IsForced && await FindDamageAsync(before, cancellationToken).ConfigureAwait(false) is [var damage, ..])
+        {
+            throw new BarnabasException(ErrorCode.PolicyViolation, damage);
+        }
 
         // The source keeps releasing. A destination that stops after its schedule topic has every release that the schedule topic records.
         await PromoteFirstAsync(topic => topic.ScheduleTarget is not null).ConfigureAwait(false);

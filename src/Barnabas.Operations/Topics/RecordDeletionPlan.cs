@@ -74,9 +74,13 @@ internal sealed class RecordDeletionPlan
         foreach (var (topic, result) in configs.Where(config => config.Value.Failure is null))
         {
             var values = result.GetValue().ToDictionary(entry => entry.Name, entry => entry.Value);
-            if (MirrorTopicSettings.Read(values.GetValueOrDefault) is { IsReadOnly: true })
+            if (MirrorTopicSettings.Read(values.GetValueOrDefault) is { IsReadOnly: true } mirror)
             {
-                throw new ArgumentException($"{topic} is a mirror topic, which is read-only. Delete the records on its source");
+                throw new ArgumentException(
+                    $"{topic} is a mirror topic, which is read-only. If this cluster's copy is damaged, replace it with "
+                        + $"'barnabas mirror resync {mirror.Mirror} {topic}'. "
+                        + "To delete the records in both clusters, delete them on its source"
+                );
             }
 
             if (values.GetValueOrDefault(PolicyKey) is { Length: > 0 } policy && !policy.Contains("delete", StringComparison.Ordinal))

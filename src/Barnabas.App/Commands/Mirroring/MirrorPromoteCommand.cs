@@ -42,6 +42,8 @@ internal static class MirrorPromoteCommand
                     ? promotion.FindProblems(status)
                     : [$"mirror {status.Name} has no {(parsed.Has(topics) ? $"topic that matches '{parsed.GetValue(topics)}'" : "topics")}"]
             );
+            var damage = promotion.FindDamageAsync(status, token);
+            PlanOutput.Reject(promotion.IsForced ? [] : await damage.ConfigureAwait(false));
             await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
             var earlier = promotion.Select(status).FindAll(topic => topic.State == MirrorState.Promoted);
             var before = status;
@@ -56,6 +58,7 @@ internal static class MirrorPromoteCommand
             PrintNotes(promotion, before, status);
             await PrintUnwritableAsync(admin, status, promotion.Select(status), token).ConfigureAwait(false);
             PrintEarlierPromotions(earlier);
+            (await damage.ConfigureAwait(false)).ForEach(warning => Console.Error.WriteLine($"Warning: {warning}."));
             if (PlanOutput.Confirm(parsed, execute))
             {
                 var count = promotion.Select(status).Count(topic => topic.State == MirrorState.Promoted) - earlier.Count;
