@@ -2,9 +2,9 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Features;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Peers;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
@@ -35,7 +35,7 @@ internal sealed class BrokerRepair : BrokerFeature
     public BrokerRepair(
         BrokerContext broker,
         IDisk disk,
-        ReplicaDirectories directories,
+        LogManager logs,
         BrokerLifecycle lifecycle,
         BrokerConnections connections,
         ConditionHistory history
@@ -58,18 +58,27 @@ internal sealed class BrokerRepair : BrokerFeature
             Report = message => broker.Log.Warn("healing", message),
             // A repair can end before anything lists its condition.
             OnFound = damage => history.Record(Describe(damage), FoundHoldMs),
-            OnLoading = ReportDamage,
+            IsRecovering = () => logs.RecoveringCount > 0,
             OnChanged = () =>
             {
                 ReportDamage();
                 history.Refresh();
             },
         };
-        foreach (var directory in directories.All)
+        foreach (var directory in logs.Directories.All)
         {
             var loop = new Loop("repair", broker.Threads.NewDiskHost(), broker.Clock);
             _directories.Add(directory.Health, new DirectoryRepair(directory, loop, dependencies));
         }
+
+        // A recovered replica starts its directory's loading before it stops counting as recovering.
+        lifecycle.IsDamageIncomplete = () =>
+            dependencies.IsEnabled()
+            && (
+                dependencies.IsRecovering()
+                || _directories.Values.Any(directory => directory.IsLoading)
+                || _directories.Values.Sum(directory => directory.Damage.Count) > MaxReported
+            );
     }
 
     /// <summary>The damaged replicas.</summary>
@@ -136,15 +145,10 @@ internal sealed class BrokerRepair : BrokerFeature
     {
         lock (_reporting)
         {
-            // A directory publishes its damage before it ends the loading.
-            var isEnabled = _broker.Live.Broker.IsHealingEnabled;
-            var isLoading = isEnabled && _directories.Values.Any(directory => directory.IsLoading);
-            var reported = Damage
-                .Where(damage => isEnabled && damage.Replica.State.ReplicaCount > 1)
-                .Take(MaxReported)
-                .Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition, each.MinIsrForCopy))
-                .ToArray();
-            _lifecycle.ReportDamaged(reported, isIncomplete: isLoading || reported.Length == MaxReported);
+            var reported = Damage.Where(damage => damage.Replica.State.ReplicaCount > 1 && _broker.Live.Broker.IsHealingEnabled);
+            _lifecycle.ReportDamaged([
+                .. reported.Take(MaxReported).Select(each => (each.Replica.TopicId, each.Replica.Partition.Partition, each.MinIsrForCopy)),
+            ]);
         }
     }
 }

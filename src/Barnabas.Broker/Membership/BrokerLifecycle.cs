@@ -46,7 +46,6 @@ public sealed class BrokerLifecycle(
     private (List<BrokerHeartbeatRequest.Impaired> Directories, int[] LostFollowers, int MinInsyncReplicas) _impaired = ([], [], 0);
     private volatile List<Uuid> _demoted = [];
     private (Uuid TopicId, int Partition, int MinIsrForCopy)[] _damaged = [];
-    private bool _isDamageIncomplete;
 
     // The number of resignations, how many of them the controller has responded to, and the end of its metadata at that time.
     private long _resignations,
@@ -55,6 +54,9 @@ public sealed class BrokerLifecycle(
 
     /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
     public long BrokerEpoch => Volatile.Read(ref _brokerEpoch);
+
+    /// <summary>Returns whether the last <see cref="ReportDamaged"/> may lack replicas. Every heartbeat calls it, on any thread.</summary>
+    public Func<bool> IsDamageIncomplete { get; set; } = static () => false;
 
     /// <summary>The impaired directories that the controller has demoted, according to its last response.</summary>
     public IReadOnlyList<Uuid> DemotedDirectories => _demoted;
@@ -212,14 +214,14 @@ public sealed class BrokerLifecycle(
         static (Uuid, sbyte) Identify(BrokerHeartbeatRequest.Impaired directory) => (directory.DirectoryId, directory.Cause);
     }
 
-    /// <summary>Reports the damaged replicas, which should not lead while others can, and whether the broker may know more.</summary>
-    public void ReportDamaged((Uuid TopicId, int Partition, int MinIsrForCopy)[] replicas, bool isIncomplete)
+    /// <summary>Reports all damaged replicas, which should not lead while others can.</summary>
+    public void ReportDamaged((Uuid TopicId, int Partition, int MinIsrForCopy)[] replicas)
     {
         lock (_lock)
         {
-            if (!(replicas.SequenceEqual(_damaged) && isIncomplete == _isDamageIncomplete) && !_wantsShutDown)
+            if (!replicas.SequenceEqual(_damaged) && !_wantsShutDown)
             {
-                (_damaged, _isDamageIncomplete) = (replicas, isIncomplete);
+                _damaged = replicas;
                 ReportDirectories();
             }
         }
@@ -336,7 +338,7 @@ public sealed class BrokerLifecycle(
                     MinIsrForCopy = each.MinIsrForCopy,
                 }),
             ],
-            IsDamageIncomplete = _isDamageIncomplete,
+            IsDamageIncomplete = IsDamageIncomplete(),
             MinInsyncReplicas = _impaired.MinInsyncReplicas,
             HasResigned = resignations != Volatile.Read(ref _settledResignations),
         };

@@ -234,7 +234,7 @@ internal sealed class BrokerStage
             )
         );
 
-        Repair = new BrokerRepair(_broker, dependencies.Disk, Logs.Directories, lifecycle, CreateConnections(), Conditions);
+        Repair = new BrokerRepair(_broker, dependencies.Disk, Logs, lifecycle, CreateConnections(), Conditions);
 
         // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
         _features = [Budgets, Shares, Coordinators, _replication, schedules, _mirrors, Statistics, Validation, Schemas, Healing, Repair];

@@ -50,7 +50,7 @@ public sealed class DirectoryRepair
     /// <summary>The damaged replicas.</summary>
     public IReadOnlyList<ReplicaDamage> Damage => _damage;
 
-    /// <summary>Whether <see cref="Damage"/> may still lack corruption that was known before the start.</summary>
+    /// <summary>Whether <see cref="Damage"/> may still lack damage that was known before the start, or that the start finds.</summary>
     public bool IsLoading => _isLoading;
 
     /// <summary>The disk space that the running attempts may still need. Use it only on the owning loop.</summary>
@@ -62,7 +62,6 @@ public sealed class DirectoryRepair
         if (!_isScrubbing && replica.State.ReplicaCount > 1)
         {
             _isScrubbing = _isLoading = true;
-            _dependencies.OnLoading();
             Post(_scrubber.Start);
         }
 
@@ -115,15 +114,12 @@ public sealed class DirectoryRepair
         }
     }
 
-    /// <summary>Publishes the corruption that the scrubber has confirmed after the start. Call it on the owning loop.</summary>
+    /// <summary>Publishes the damage that is known after the start. Call it on the owning loop.</summary>
     internal void EndLoading()
     {
-        _damage = ListDamage();
+        Publish();
         _isLoading = false;
-        _dependencies.OnLoading();
     }
-
-    private ReplicaDamage[] ListDamage() => [.. _repairs.Values.Select(repair => repair.Damage)];
 
     private void Post(Action action)
     {
@@ -205,7 +201,7 @@ public sealed class DirectoryRepair
     {
         if (!_isStopped)
         {
-            _damage = ListDamage();
+            _damage = [.. _repairs.Values.Select(repair => repair.Damage)];
             _dependencies.OnChanged();
             _scrubber.Store();
         }

@@ -45,6 +45,6 @@ public sealed record RepairDependencies
     /// <summary>Called after <see cref="DirectoryRepair.Damage"/> has changed.</summary>
     public required Action OnChanged { get; init; }
 
-    /// <summary>Runs, on any thread, after <see cref="DirectoryRepair.IsLoading"/> has changed.</summary>
-    public required Action OnLoading { get; init; }
+    /// <summary>Returns whether logs that were found at the start are still being recovered.</summary>
+    public required Func<bool> IsRecovering { get; init; }
 }

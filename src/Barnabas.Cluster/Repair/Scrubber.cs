@@ -86,8 +86,9 @@ internal sealed class Scrubber
     {
         if (!_isLoaded)
         {
+            var endUs = _loop.NowUs + InitialDelayUs;
             await LoadAsync();
-            _isLoaded = true;
+            await _steps.DelayAsync(Math.Max(0, endUs - _loop.NowUs));
         }
 
         var (beganUs, start) = (_loop.NowUs, _next);
@@ -109,15 +110,22 @@ internal sealed class Scrubber
     {
         List<PartitionOffset> corrupt = [];
         UseFile(() => (_next, corrupt) = _file.Load(), true);
-        var endUs = _loop.NowUs + InitialDelayUs;
-        while ((corrupt.Count > 0 && _loop.NowUs < endUs) || _suspects.Count > 0)
+        for (var isOpen = false; !isOpen; )
         {
+            // The replicas' loop first announces all logs that are open by now, with their missing records.
+            isOpen = !_dependencies.IsRecovering();
+            await _steps.FromCallback(_dependencies.Replicas.Post);
             corrupt.RemoveAll(TryInspect);
+            await _steps.DelayAsync(isOpen ? 0 : OpenPollUs);
+        }
+
+        while (_suspects.Count > 0)
+        {
             await _steps.DelayAsync(OpenPollUs);
         }
 
+        _isLoaded = true;
         _owner.EndLoading();
-        await _steps.DelayAsync(Math.Max(0, endUs - _loop.NowUs));
     }
 
     private bool TryInspect(PartitionOffset place)

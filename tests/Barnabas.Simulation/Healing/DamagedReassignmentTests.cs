@@ -50,6 +50,48 @@ public sealed class DamagedReassignmentTests
         AssertCompletesAfterRepair(cluster, original);
     }
 
+    [Theory, InlineData(true, "off"), InlineData(true, "on"), InlineData(false, "off")]
+    public void Elected_replica_completes_a_reassignment_only_if_it_lacks_no_segment(bool lacksSegment, string backgroundRecovery)
+    {
+        for (var seed = 1UL; seed <= 3; seed++)
+        {
+            var cluster = new DamagedCluster(seed, replicas: 2, settings: ("barnabas.log.recovery.background", backgroundRecovery));
+            var original = cluster.GetFiles(1).Bytes;
+            cluster[1].Stop(isClean: backgroundRecovery == "off");
+            cluster.World.RunFor(12_000);
+            if (lacksSegment)
+            {
+                cluster.GetFiles(1).Delete(12);
+            }
+
+            Assert.Equal(ErrorCode.None, KeepFirstReplica(cluster));
+            cluster[2].Stop(isClean: true);
+            cluster[1].Start();
+            cluster[1].Loops.DiskDelayUs = 30_000;
+            cluster.World.RunFor(30_000);
+            Assert.Equal(lacksSegment ? 2 : 1, cluster.Partition.Replicas.Length);
+
+            cluster[1].Loops.DiskDelayUs = 0;
+            cluster[2].Start();
+            cluster.World.RunFor(60_000);
+            Assert.Equal([1], cluster.Partition.Replicas);
+            Assert.Equal(original, cluster.Consume());
+        }
+    }
+
+    [Fact]
+    public void Corruption_that_is_found_right_after_a_start_is_stored()
+    {
+        var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));
+        cluster.WhileStopped([1, 2], () => Array.ForEach([1, 2], id => cluster.GetFiles(id).Flip(12)));
+        cluster.World.RunFor(2_000);
+        Array.ForEach(cluster.World.Hosts, host => host.Disk.EvictAll());
+        var leader = cluster.Partition.Leader;
+        cluster.Fetch(12);
+        cluster.World.RunFor(1_000);
+        Assert.True(cluster[leader].Disk.FileExists("/sim/data/barnabas-scrub"));
+    }
+
     [Fact]
     public void Preferred_election_names_the_damage()
     {

@@ -11,8 +11,8 @@ namespace Barnabas.Broker.Raft.ControllerRuntime;
 
 /// <summary>
 /// The active controller's periodic tasks: fencing brokers whose session has expired, electing preferred leaders, adding missing replicas
-/// to internal topics, removing expired delegation tokens, and advancing the timeline. A single node without tokens or tiered storage sets
-/// no timer. Owned by the metadata loop.
+/// to internal topics, completing reassignments, removing expired delegation tokens, and advancing the timeline. A single node without
+/// tokens or tiered storage sets no timer. Owned by the metadata loop.
 /// </summary>
 internal sealed class ControllerTimers
 {
@@ -33,7 +33,11 @@ internal sealed class ControllerTimers
         _decide = decide;
         _sessions = new ActionTimer(CheckSessions);
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
-        _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));
+        _replicas = new ActionTimer(() =>
+        {
+            Run(InternalTopicReplicas.Decide);
+            Run(PartitionReassignments.CompleteWaiting);
+        });
         _tokens = new ActionTimer(() => Run(TokenChanges.RemoveExpired));
         _timeline = new ActionTimer(() => Run(LineageChanges.Decide));
     }

@@ -66,12 +66,6 @@ public static class BrokerHeartbeats
             decision.Count == 0
             && !stateMachine.Demotions.TryApply(image, new(image, stateMachine.Settings), broker.Id, request.HasResigned, decision);
 
-        if (decision.Count == 0 && stateMachine.Demotions.HasNewIntactReplicas)
-        {
-            stateMachine.Demotions.HasNewIntactReplicas = false;
-            PartitionReassignments.CompleteWaiting(stateMachine, decision);
-        }
-
         var shouldShutDown = after.IsFenced && (request.WantShutDown || after.IsInControlledShutdown);
         if (shouldShutDown)
         {

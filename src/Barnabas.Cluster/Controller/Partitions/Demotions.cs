@@ -28,9 +28,6 @@ internal sealed class Demotions
     // The brokers whose last heartbeat has listed all damage that they know.
     private readonly HashSet<int> _complete = [];
 
-    /// <summary>Whether a report has shown more replicas to be intact. The caller resets it once it has acted on that.</summary>
-    public bool HasNewIntactReplicas { get; set; }
-
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear()
     {
@@ -143,17 +140,15 @@ internal sealed class Demotions
 
     private void AddDamage(BrokerHeartbeatRequest heartbeat)
     {
-        var earlier = _damaged.GetValueOrDefault(heartbeat.BrokerId);
         var damaged = _damaged[heartbeat.BrokerId] = [];
         heartbeat.DamagedReplicas.ForEach(replica => damaged[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
-        HasNewIntactReplicas |= earlier?.Keys.All(damaged.ContainsKey) == false;
         if (heartbeat.IsDamageIncomplete)
         {
             _complete.Remove(heartbeat.BrokerId);
         }
         else
         {
-            HasNewIntactReplicas |= _complete.Add(heartbeat.BrokerId);
+            _complete.Add(heartbeat.BrokerId);
         }
     }
 

@@ -66,19 +66,25 @@ public static class PartitionReassignments
     }
 
     /// <summary>Completes the reassignments that have waited for an intact replica.</summary>
-    internal static void CompleteWaiting(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
+    public static object CompleteWaiting(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
-        foreach (var topic in stateMachine.Image.Topics.All)
+        var (image, demotions) = (stateMachine.Image, stateMachine.Demotions);
+        var election = new LeaderElection(image, stateMachine.Settings);
+        foreach (var topic in image.Topics.All)
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
-                if (topic.Partitions[i] is { RemovingReplicas.IsEmpty: false, Leader: not PartitionImage.NoLeader } partition)
+                if (
+                    topic.Partitions[i] is { RemovingReplicas.IsEmpty: false, Leader: not PartitionImage.NoLeader } partition
+                    && !Reassignment.IsInProgress(Reassignment.CompleteIfReady(image, topic, i, partition, demotions))
+                )
                 {
-                    election.ApplyIsr(topic, i, partition.Isr, partition.IsRecovering, stateMachine.Demotions, decision);
+                    election.ApplyIsr(topic, i, partition.Isr, partition.IsRecovering, demotions, decision);
                 }
             }
         }
+
+        return decision;
     }
 
     private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) =>

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Messages;
 using Barnabas.Shared;
 
@@ -36,8 +37,10 @@ public sealed class ReplicaListTests
 
         Assert.Equal(ErrorCode.None, Send(fixture, ["", "reassign", "0:2"]));
         fixture.SendHeartbeat(epoch, heartbeat => (heartbeat.BrokerId, heartbeat.IsDamageIncomplete) = (2, true));
+        fixture.Change((stateMachine, decision) => PartitionReassignments.CompleteWaiting(stateMachine, decision));
         Assert.Equal([2, 1], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
         fixture.SendHeartbeat(epoch, heartbeat => heartbeat.BrokerId = 2);
+        fixture.Change((stateMachine, decision) => PartitionReassignments.CompleteWaiting(stateMachine, decision));
         Assert.Equal([2], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
     }
 
