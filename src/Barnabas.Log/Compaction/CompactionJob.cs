@@ -177,10 +177,7 @@ public sealed class CompactionJob : IDisposable
     private void BeginMapping()
     {
         var segment = _sources[_segmentIndex];
-        var position = segment.FindPosition(_plan.FirstDirtyOffset, segment.SizeBytes, mayRead: true);
-
-        // The search also returns the end if it stops at a corrupt header, after which there may be dirty records.
-        _reader.Open(segment, position < segment.SizeBytes ? position : 0);
+        _reader.Open(segment, segment.FindPosition(_plan.FirstDirtyOffset, segment.SizeBytes, mayRead: true));
     }
 
     private CompactionStep MapNextSegment()

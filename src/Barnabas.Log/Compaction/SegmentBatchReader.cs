@@ -1,5 +1,4 @@
 using Barnabas.Log.Batches;
-using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
 using Barnabas.Protocol.Records;
 
@@ -37,21 +36,7 @@ internal sealed class SegmentBatchReader(LogView view, int windowBytes)
     }
 
     /// <summary>Advances to the next batch. Returns false at the end of the segment, or after setting <see cref="Error"/>.</summary>
-    internal bool MoveNext(out RecordBatchHeader header) => TryRead(out header) || (TrySkipDeleted() && TryRead(out header));
-
-    // No repair replaces corrupt batches below the log start offset.
-    private bool TrySkipDeleted()
-    {
-        if (Error is null || SegmentScan.FindLogStart(view, _segment!) is var start && start <= _next)
-        {
-            return false;
-        }
-
-        (_next, Error) = (start, null);
-        return true;
-    }
-
-    private bool TryRead(out RecordBatchHeader header)
+    internal bool MoveNext(out RecordBatchHeader header)
     {
         header = default;
         if (_next >= _segment!.SizeBytes)

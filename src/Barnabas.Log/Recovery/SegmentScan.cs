@@ -141,7 +141,8 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             {
                 if (batch.LastOffset >= offset)
                 {
-                    break;
+                    // If no batch has that offset, a corrupt base offset may have made a retained batch look deleted.
+                    return batch.BaseOffset <= offset ? position : 0;
                 }
 
                 (_next, position) = (batch.LastOffset + 1, position + (int)batch.SizeBytes);
@@ -156,7 +157,7 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             }
         }
 
-        return position;
+        return nextSegmentOffset <= offset ? position : 0;
     }
 
     private bool CanFollow(in StoredBatch batch) =>

@@ -106,8 +106,8 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         return damage.ConvertAll(each =>
             IsForced
                 ? $"{each.Problem}. Consumers stop at the offsets that 'barnabas doctor' names, and a promoted topic cannot be resynced"
-                : $"{each.Problem}; unless 'barnabas doctor' shows a repair in progress, "
-                    + $"run 'barnabas mirror resync {name} {each.Topic}', or {Force}"
+                : $"{each.Problem}; unless 'barnabas doctor' shows a repair in progress, start all replicas, "
+                    + $"or replace this cluster's copy with 'barnabas mirror resync {name} {each.Topic}', or {Force}"
         );
     }
 

@@ -62,23 +62,6 @@ public sealed class TrimmedCorruptionTests : TieredNodes
         Assert.Equal("cdef", Partition.Read());
     }
 
-    [Theory, InlineData(Payload), InlineData(Length)]
-    public async Task Trimmed_batch_does_not_block_compaction(int at)
-    {
-        Configure(Node, "log.cleaner.backoff.ms=20");
-        await Node.Start();
-        Node.CreateTopic("t", 1, "internal.segment.bytes=1024");
-        Write("abccef");
-        Assert.Equal(ErrorCode.None, Partition.DeleteBefore(2));
-        await RestartAsync();
-
-        // A broker forgets trimmed corruption at a restart, but may scan such a small segment at startup.
-        Damage(at);
-        await SetAsync("cleanup.policy=compact,delete min.cleanable.dirty.ratio=0.01");
-        Polling.Until(() => Node.Replicas.Find("t", 0)!.View.FirstDirtyOffset == 5);
-        Assert.Equal("cef", Partition.Read());
-    }
-
     private async Task StartDamagedAsync(int at, string broker = "")
     {
         await StartAsync("remote.log.copy.disable=true", broker);
