@@ -58,7 +58,7 @@ internal sealed class BrokerRepair : BrokerFeature
             Report = message => broker.Log.Warn("healing", message),
             // A repair can end before anything lists its condition.
             OnFound = damage => history.Record(Describe(damage), FoundHoldMs),
-            IsRecovering = () => logs.RecoveringCount > 0,
+            AreLogsOpening = () => logs.IsOpening,
             OnChanged = () =>
             {
                 ReportDamage();
@@ -72,13 +72,8 @@ internal sealed class BrokerRepair : BrokerFeature
         }
 
         // A recovered replica starts its directory's loading before it stops counting as recovering.
-        lifecycle.IsDamageIncomplete = () =>
-            dependencies.IsEnabled()
-            && (
-                dependencies.IsRecovering()
-                || _directories.Values.Any(directory => directory.IsLoading)
-                || _directories.Values.Sum(directory => directory.Damage.Count) > MaxReported
-            );
+        lifecycle.IsDamageIncomplete = count =>
+            dependencies.IsEnabled() && (count == MaxReported || logs.IsOpening || _directories.Values.Any(each => each.IsLoading));
     }
 
     /// <summary>The damaged replicas.</summary>

@@ -64,6 +64,7 @@ internal sealed class LogManager : IMetadataSubscriber
     private readonly LogCleaner _cleaner;
     private readonly StartupLogLoader _loader;
     private long _nextExhaustionLogUs = long.MinValue;
+    private bool _hasStarted;
     private bool _hasFailed;
 
     public LogManager(LogManagerDependencies dependencies)
@@ -127,6 +128,9 @@ internal sealed class LogManager : IMetadataSubscriber
     /// <summary>The number of logs that wait for their recovery after a crash. Any thread may read it.</summary>
     public int RecoveringCount => _loader.Recovering.Count();
 
+    /// <summary>Whether some logs that were found at the start will still open. Any thread may read it.</summary>
+    public bool IsOpening => !Volatile.Read(ref _hasStarted) || _loader.Recovering.Any(log => log.Directory.IsOnline);
+
     /// <summary>The shared journal of each directory, in the order of <see cref="Directories"/>.</summary>
     public SharedJournal[] Journals { get; }
 
@@ -151,6 +155,7 @@ internal sealed class LogManager : IMetadataSubscriber
 
             Replicas.Start(logs, recovering, image, () =>
             {
+                Volatile.Write(ref _hasStarted, true);
                 _loader.RecoverRemaining(image);
                 Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.Start());
                 if (_dependencies.Config.Broker.Logs.CleanerEnabled)

@@ -55,8 +55,11 @@ public sealed class BrokerLifecycle(
     /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
     public long BrokerEpoch => Volatile.Read(ref _brokerEpoch);
 
-    /// <summary>Returns whether the last <see cref="ReportDamaged"/> may lack replicas. Every heartbeat calls it, on any thread.</summary>
-    public Func<bool> IsDamageIncomplete { get; set; } = static () => false;
+    /// <summary>
+    /// Returns whether the last <see cref="ReportDamaged"/>, which had this many replicas, may lack some. Every heartbeat calls it, on any
+    /// thread.
+    /// </summary>
+    public Func<int, bool> IsDamageIncomplete { get; set; } = static _ => true;
 
     /// <summary>The impaired directories that the controller has demoted, according to its last response.</summary>
     public IReadOnlyList<Uuid> DemotedDirectories => _demoted;
@@ -338,7 +341,7 @@ public sealed class BrokerLifecycle(
                     MinIsrForCopy = each.MinIsrForCopy,
                 }),
             ],
-            IsDamageIncomplete = IsDamageIncomplete(),
+            IsDamageIncomplete = IsDamageIncomplete(_damaged.Length),
             MinInsyncReplicas = _impaired.MinInsyncReplicas,
             HasResigned = resignations != Volatile.Read(ref _settledResignations),
         };

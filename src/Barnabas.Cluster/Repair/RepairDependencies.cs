@@ -45,6 +45,6 @@ public sealed record RepairDependencies
     /// <summary>Called after <see cref="DirectoryRepair.Damage"/> has changed.</summary>
     public required Action OnChanged { get; init; }
 
-    /// <summary>Returns whether logs that were found at the start are still being recovered.</summary>
-    public required Func<bool> IsRecovering { get; init; }
+    /// <summary>Returns whether some logs that were found at the start will still open.</summary>
+    public required Func<bool> AreLogsOpening { get; init; }
 }

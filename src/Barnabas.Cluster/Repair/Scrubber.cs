@@ -113,7 +113,7 @@ internal sealed class Scrubber
         for (var isOpen = false; !isOpen; )
         {
             // The replicas' loop first announces all logs that are open by now, with their missing records.
-            isOpen = !_dependencies.IsRecovering();
+            isOpen = !_dependencies.AreLogsOpening();
             await _steps.FromCallback(_dependencies.Replicas.Post);
             corrupt.RemoveAll(TryInspect);
             await _steps.DelayAsync(isOpen ? 0 : OpenPollUs);

@@ -80,6 +80,34 @@ public sealed class DamagedReassignmentTests
     }
 
     [Fact]
+    public void Directory_that_fails_during_the_recovery_does_not_block_a_reassignment_in_another()
+    {
+        var cluster = new DamagedCluster(
+            replicas: 2,
+            settings: [("log.dirs", "/sim/data,/sim/more"), ("barnabas.log.recovery.background", "on")]
+        );
+        var other = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = "other",
+            NumPartitions = 8,
+            ReplicationFactor = 3,
+        };
+        cluster.World.Call<CreateTopicsResponse>(cluster[1], new CreateTopicsRequest { TimeoutMs = 900, Topics = [other] });
+        cluster.World.RunFor(3_000);
+        cluster[1].Stop(isClean: false);
+        var failures = 0;
+        cluster[1].Disk.Fault = (_, path) =>
+            path.StartsWith("/sim/more/other-", StringComparison.Ordinal) && path.EndsWith(".log", StringComparison.Ordinal)
+                ? $"I/O error {++failures}"
+                : null;
+        cluster[1].Start();
+        cluster.World.RunFor(20_000);
+        Assert.NotEqual(0, failures);
+        Assert.Equal(ErrorCode.None, KeepFirstReplica(cluster));
+        Assert.Equal([1], cluster.Partition.Replicas);
+    }
+
+    [Fact]
     public void Corruption_that_is_found_right_after_a_start_is_stored()
     {
         var cluster = new DamagedCluster(policy: "compact", replicas: 2, settings: ("log.cleaner.enable", "false"));

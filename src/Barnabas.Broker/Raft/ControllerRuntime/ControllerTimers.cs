@@ -62,11 +62,19 @@ internal sealed class ControllerTimers
             timers.Set(_timeline, _context.Loop.DueIn(StateMachine.Timeline is null ? 1 : StateMachine.Settings.TimelineIntervalMs));
         }
 
+        if (_context.Node.Controller.State != StateMachineStatus.Active || StateMachine.Image.Brokers.Count < 2)
+        {
+            timers.Cancel(_replicas);
+        }
+        else if (!_replicas.IsSet)
+        {
+            timers.Set(_replicas, _context.Loop.DueIn(ReplicaCheckMs));
+        }
+
         if (StateMachine.Sessions.OldestHeartbeatUs is not { } oldestHeartbeatUs)
         {
             timers.Cancel(_sessions);
             timers.Cancel(_leaders);
-            timers.Cancel(_replicas);
             return;
         }
 
@@ -79,11 +87,6 @@ internal sealed class ControllerTimers
         if (!_leaders.IsSet)
         {
             timers.Set(_leaders, _context.Loop.DueIn(StateMachine.Settings.LeaderImbalanceCheckIntervalMs));
-        }
-
-        if (!_replicas.IsSet)
-        {
-            timers.Set(_replicas, _context.Loop.DueIn(ReplicaCheckMs));
         }
     }
 

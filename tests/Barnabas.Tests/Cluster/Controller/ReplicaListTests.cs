@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Messages;
 using Barnabas.Shared;
 
@@ -37,11 +36,33 @@ public sealed class ReplicaListTests
 
         Assert.Equal(ErrorCode.None, Send(fixture, ["", "reassign", "0:2"]));
         fixture.SendHeartbeat(epoch, heartbeat => (heartbeat.BrokerId, heartbeat.IsDamageIncomplete) = (2, true));
-        fixture.Change((stateMachine, decision) => PartitionReassignments.CompleteWaiting(stateMachine, decision));
+        fixture.Host.Advance(5_000);
         Assert.Equal([2, 1], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
         fixture.SendHeartbeat(epoch, heartbeat => heartbeat.BrokerId = 2);
-        fixture.Change((stateMachine, decision) => PartitionReassignments.CompleteWaiting(stateMachine, decision));
+        fixture.Host.Advance(5_000);
         Assert.Equal([2], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
+    }
+
+    [Fact]
+    public void Waiting_reassignment_completes_although_only_the_local_broker_runs()
+    {
+        using var fixture = new QuorumFixture().Format().Start();
+        var epoch = fixture.Register();
+        fixture.SendHeartbeat(Register(fixture, 2), heartbeat => heartbeat.BrokerId = 2);
+        var request = QuorumFixture.CreateTopicRequest("g");
+        request.Topics[0].ReplicationFactor = 2;
+        fixture.Send<CreateTopicsResponse>(request);
+        fixture.SendHeartbeat(epoch, heartbeat => heartbeat.IsDamageIncomplete = true);
+        Assert.Equal(ErrorCode.None, Send(fixture, ["", "reassign", "0:1"]));
+        for (var second = 0; second < 30; second++)
+        {
+            fixture.Host.Advance(1_000);
+        }
+
+        Assert.Equal([1, 2], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
+        fixture.SendHeartbeat(epoch);
+        fixture.Host.Advance(5_000);
+        Assert.Equal([1], fixture.Image.Topics.Find("g")!.Partitions[0].Replicas);
     }
 
     private static long Register(QuorumFixture fixture, int id)
