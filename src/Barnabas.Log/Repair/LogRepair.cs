@@ -60,7 +60,7 @@ public sealed class LogRepair
         var plan = damage.IsMissing ? RebuildPlan.ForMissing(view, view.Segments[index]) : RebuildPlan.ForCorrupt(view, index);
         Segment[] affected = [.. plan.Earlier, .. plan.Old];
         var isBusy = _backlog.CountFlushed(affected) < affected.Length || affected.Any(segment => segment.Lease.Journaled is not null);
-        return !isBusy && _log.Compaction.TryExclude() is { } onEnded ? new SegmentRebuild(_log, plan, onEnded) : null;
+        return !isBusy && _log.Compaction.TryExclude() is { } onEnded ? new SegmentRebuild(_log, plan, nowMs, onEnded) : null;
     }
 
     /// <summary>

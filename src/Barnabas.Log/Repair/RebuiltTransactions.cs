@@ -13,12 +13,15 @@ namespace Barnabas.Log.Repair;
 /// <param name="segment">The segment, with all its batches.</param>
 /// <param name="endOffset">The offset after its range.</param>
 /// <param name="resetOffset">The offset of the log's <see cref="ProducerReset"/>, or -1.</param>
-internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, long endOffset, long resetOffset)
+/// <param name="nowMs">The wall-clock time.</param>
+internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, long endOffset, long resetOffset, long nowMs)
 {
+    private const long RecentMs = 600_000;
+
     /// <summary>The producer snapshot after the segment, if the log lacks a valid one.</summary>
     public byte[]? LostSnapshot { get; private set; }
 
-    /// <summary>Fills the segment's index. Returns false if that index, or that of a later segment, could be wrong.</summary>
+    /// <summary>Fills the segment's index. Returns false if that index, a later one or the log's producer state could be wrong.</summary>
     public bool TryIndex()
     {
         var startOffset = plan.Earlier.Append(segment).Select(each => each.BaseOffset).Reverse().FirstOrDefault(HasSnapshot, -1);
@@ -61,6 +64,11 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
                 || !replayed.Entries.Any(entry => entry.TransactionFirstOffset >= 0 || entry.MarkerOffset >= 0);
         }
 
+        if (LacksRecentBatch(stored, replayed) || HasFalseProducer(stored, replayed))
+        {
+            return false;
+        }
+
         // The replay cannot know where a transaction began if those records are deleted.
         var starts = stored.Entries.ToDictionary(entry => entry.ProducerId, entry => entry.TransactionFirstOffset);
         return replayed.Entries.All(entry =>
@@ -70,6 +78,36 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
                 || (start >= 0 && start < Math.Min(plan.View.LogStartOffset, entry.TransactionFirstOffset))
             )
         );
+    }
+
+    // A truncation or a recovery replays the damaged bytes, after which the log would accept a retry of their batches as new.
+    private bool LacksRecentBatch(ProducerStates stored, ProducerStates replayed)
+    {
+        var lastOffsets = stored
+            .Entries.Where(entry => entry.Count > 0)
+            .Select(entry => (entry.ProducerId, entry.Last.LastOffset))
+            .ToHashSet();
+
+        // A producer has not expired if it is recent, or if an older one remains without an open transaction.
+        var keptSinceMs = stored
+            .Entries.Where(entry => entry.TransactionFirstOffset < 0)
+            .Select(entry => entry.LastTimestampMs)
+            .Append(nowMs - RecentMs)
+            .Min();
+        return replayed.Entries.Any(entry =>
+            entry.Count > 0
+            && entry.Last.LastOffset >= segment.BaseOffset
+            && entry.LastTimestampMs >= keptSinceMs
+            && !lastOffsets.Contains((entry.ProducerId, entry.Last.LastOffset))
+        );
+    }
+
+    // The replay of a corrupt producer ID creates a producer, whose transaction would never end.
+    private bool HasFalseProducer(ProducerStates stored, ProducerStates replayed)
+    {
+        var fromOffset = Math.Max(Math.Max(segment.BaseOffset, plan.View.LogStartOffset), resetOffset <= endOffset ? resetOffset : -1);
+        var known = replayed.Entries.Select(entry => entry.ProducerId).ToHashSet();
+        return stored.Entries.Any(entry => entry.LastOffset >= fromOffset && !known.Contains(entry.ProducerId));
     }
 
     private bool HasSnapshot(long offset) => LoadSnapshot(offset) is not null;

@@ -16,6 +16,7 @@ public sealed class SegmentRebuild : IDisposable
 {
     private readonly LogConfig _config;
     private readonly long _resetOffset;
+    private readonly long _nowMs;
     private readonly Action _onEnded;
     private ByteWriter? _output;
     private CleanedWriter? _writer;
@@ -23,9 +24,9 @@ public sealed class SegmentRebuild : IDisposable
     private long _sizeBytes;
     private bool _isSparse;
 
-    internal SegmentRebuild(PartitionLog log, RebuildPlan plan, Action onEnded)
+    internal SegmentRebuild(PartitionLog log, RebuildPlan plan, long nowMs, Action onEnded)
     {
-        (Plan, _config, _onEnded) = (plan, log.Config, onEnded);
+        (Plan, _config, _nowMs, _onEnded) = (plan, log.Config, nowMs, onEnded);
         _resetOffset = ProducerReset.GetOffset(log.Config, log.Partition.Partition);
         NextOffset = Math.Max(plan.BaseOffset, plan.View.LogStartOffset);
     }
@@ -79,7 +80,7 @@ public sealed class SegmentRebuild : IDisposable
     /// <exception cref="IOException">The disk failed or is full.</exception>
     public bool TryFinish()
     {
-        var transactions = new RebuiltTransactions(Plan, _writer!.WriteBatches(), EndOffset, _resetOffset);
+        var transactions = new RebuiltTransactions(Plan, _writer!.WriteBatches(), EndOffset, _resetOffset, _nowMs);
         HasMismatch = (_isSparse && !HasOriginalSize) || !transactions.TryIndex();
         LostSnapshot = transactions.LostSnapshot;
         if (!HasMismatch)

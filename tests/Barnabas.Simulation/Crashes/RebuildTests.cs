@@ -126,6 +126,19 @@ public sealed class RebuildTests
         Assert.False(TryRepair(Open("/damaged", isClean: false), Create("/source")));
     }
 
+    // Both batches continue a transaction. The first loses its producer ID; the second gets another, and is not its producer's last.
+    [Theory]
+    [InlineData(51, RecordBatchHeader.ProducerIdAt, 7, 53), InlineData(50, RecordBatchHeader.ProducerIdAt + 7, 2, 55)]
+    public void Truncation_that_replays_a_corrupt_producer_ID_needs_a_new_copy(long offset, int at, int bit, long endOffset)
+    {
+        var (log, source) = (Create("/damaged"), Create("/source"));
+        Append(log, CreateBatch(Batches, epoch: 0));
+        Files.Flip(offset, at, bit);
+        log.TruncateTo(endOffset);
+        log.Publish(endOffset);
+        Assert.False(TryRepair(log, source));
+    }
+
     [Fact]
     public void Invalid_producer_snapshot_makes_the_replay_start_earlier()
     {
@@ -217,6 +230,15 @@ public sealed class RebuildTests
         Assert.Null(actual.Missing);
     }
 
+    private static void Append(PartitionLog log, byte[] batch)
+    {
+        var lease = BufferPool.RentUnpooled(batch.Length);
+        batch.CopyTo(lease.Span);
+        Assert.Equal(ErrorCode.None, log.AppendVerbatim(lease.Piece(0, batch.Length), NowMs).ErrorCode);
+        log.WriteStaged();
+        lease.Release();
+    }
+
     private static void Flush(PartitionLog log)
     {
         var flush = log.BeginFlush(includeActive: true);
@@ -285,15 +307,11 @@ public sealed class RebuildTests
         for (var offset = 0; offset < Batches; offset++)
         {
             var batch = CreateBatch(offset, epoch);
-            var lease = BufferPool.RentUnpooled(batch.Length);
-            batch.CopyTo(lease.Span);
             log.Config = Config with { SegmentBytes = offset % 10 == 0 ? batch.Length : Config.SegmentBytes };
-            Assert.Equal(
-                ErrorCode.None,
-                offset == omitted ? ErrorCode.None : log.AppendVerbatim(lease.Piece(0, batch.Length), NowMs).ErrorCode
-            );
-            log.WriteStaged();
-            lease.Release();
+            if (offset != omitted)
+            {
+                Append(log, batch);
+            }
         }
 
         log.Publish(Batches);
