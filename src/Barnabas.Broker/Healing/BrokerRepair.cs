@@ -85,7 +85,7 @@ internal sealed class BrokerRepair : BrokerFeature
     /// <inheritdoc/>
     /// <remarks>One more than the limit shows that the list is incomplete.</remarks>
     public override void ListConditions(List<Condition> conditions) =>
-        conditions.AddRange(Damage.Take(ConditionHistory.MaxPerKind + 1).Select(Describe));
+        conditions.AddRange(Damage.Where(damage => !damage.Replica.HasEnded).Take(ConditionHistory.MaxPerKind + 1).Select(Describe));
 
     /// <summary>Ends the repairs. Call it before the logs close.</summary>
     public void Close(Action closed)

@@ -23,7 +23,9 @@ public sealed class DamagedMirrorTests : MirroredClusters
 
         await West.ExpectAsync("mirror resync dr orders --execute", "copies it again");
         await West.WaitForValuesAsync("orders", "a b");
-        await West.AssertAsync($"mirror promote dr {Now}", "promoted 1 topic");
+
+        // The report of a new fault lasts for at least a second.
+        await West.ExpectAsync($"mirror promote dr {Now}", "promoted 1 topic");
     }
 
     [Fact, Trait("Category", "Slow")]
