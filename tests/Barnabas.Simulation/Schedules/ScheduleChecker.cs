@@ -49,6 +49,25 @@ internal sealed class ScheduleChecker
         }
     }
 
+    /// <summary>
+    /// Waits until no log is much larger than its live records. A leader that keeps only a few records in memory trims one in two seconds,
+    /// so it gets more time for as long as it advances.
+    /// </summary>
+    public void AwaitTrimming()
+    {
+        for (var round = 0; round < 20 && Partitions.Any(partition => partition.FindWaste() is not null); round++)
+        {
+            var before = Partitions.Sum(partition => partition.StartOffset);
+            _world.Cluster.RunFor(10_000, () => Partitions.All(partition => partition.FindWaste() is null));
+            if (Partitions.Sum(partition => partition.StartOffset) == before)
+            {
+                break;
+            }
+        }
+
+        Await(partition => partition.FindWaste());
+    }
+
     /// <summary>Verifies the outcomes of all transactions, after their markers are committed.</summary>
     public void VerifyOutcomes()
     {

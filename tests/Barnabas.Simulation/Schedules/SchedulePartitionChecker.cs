@@ -134,6 +134,8 @@ internal sealed class SchedulePartitionChecker
             : null;
     }
 
+    public long StartOffset => _start;
+
     /// <summary>Describes a log that is much larger than its live records, or returns null.</summary>
     public string? FindWaste()
     {

@@ -130,7 +130,7 @@ internal sealed class ScheduleWorld
     {
         Cluster.RunUntil(Cluster.AreInSync, "all replicas are in the ISR");
         Checker.Await(partition => partition.FindOverdue());
-        Checker.Await(partition => partition.FindWaste());
+        Checker.AwaitTrimming();
         Array.ForEach(Checker.Partitions, partition => partition.VerifyReplay());
     }
 
