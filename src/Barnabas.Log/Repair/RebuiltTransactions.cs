@@ -13,11 +13,9 @@ namespace Barnabas.Log.Repair;
 /// <param name="segment">The segment, with all its batches.</param>
 /// <param name="endOffset">The offset after its range.</param>
 /// <param name="resetOffset">The offset of the log's <see cref="ProducerReset"/>, or -1.</param>
-/// <param name="nowMs">The wall-clock time.</param>
-internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, long endOffset, long resetOffset, long nowMs)
+/// <param name="expiredMs">The timestamp up to which producers may have expired.</param>
+internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, long endOffset, long resetOffset, long expiredMs)
 {
-    private const long RecentMs = 600_000;
-
     /// <summary>The producer snapshot after the segment, if the log lacks a valid one.</summary>
     public byte[]? LostSnapshot { get; private set; }
 
@@ -64,7 +62,7 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
                 || !replayed.Entries.Any(entry => entry.TransactionFirstOffset >= 0 || entry.MarkerOffset >= 0);
         }
 
-        if (LacksRecentBatch(stored, replayed) || HasFalseProducer(stored, replayed))
+        if (!HasSameProducers(stored, replayed))
         {
             return false;
         }
@@ -80,34 +78,26 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
         );
     }
 
-    // A truncation or a recovery replays the damaged bytes, after which the log would accept a retry of their batches as new.
-    private bool LacksRecentBatch(ProducerStates stored, ProducerStates replayed)
-    {
-        var lastOffsets = stored
-            .Entries.Where(entry => entry.Count > 0)
-            .Select(entry => (entry.ProducerId, entry.Last.LastOffset))
-            .ToHashSet();
-
-        // A producer has not expired if it is recent, or if an older one remains without an open transaction.
-        var keptSinceMs = stored
-            .Entries.Where(entry => entry.TransactionFirstOffset < 0)
-            .Select(entry => entry.LastTimestampMs)
-            .Append(nowMs - RecentMs)
-            .Min();
-        return replayed.Entries.Any(entry =>
-            entry.Count > 0
-            && entry.Last.LastOffset >= segment.BaseOffset
-            && entry.LastTimestampMs >= keptSinceMs
-            && !lastOffsets.Contains((entry.ProducerId, entry.Last.LastOffset))
-        );
-    }
-
-    // The replay of a corrupt producer ID creates a producer, whose transaction would never end.
-    private bool HasFalseProducer(ProducerStates stored, ProducerStates replayed)
+    // A truncation or a recovery replays batch headers without their checksums. The log would then accept a retry as new, reject a valid
+    // producer, or wait for a transaction that does not exist.
+    private bool HasSameProducers(ProducerStates stored, ProducerStates replayed)
     {
         var fromOffset = Math.Max(Math.Max(segment.BaseOffset, plan.View.LogStartOffset), resetOffset <= endOffset ? resetOffset : -1);
-        var known = replayed.Entries.Select(entry => entry.ProducerId).ToHashSet();
-        return stored.Entries.Any(entry => entry.LastOffset >= fromOffset && !known.Contains(entry.ProducerId));
+        var actual = stored.Entries.ToDictionary(entry => entry.ProducerId);
+        var expected = replayed.Entries.Where(entry => entry.LastOffset >= fromOffset).ToDictionary(entry => entry.ProducerId);
+        return actual.Values.All(entry => entry.LastOffset < fromOffset || expected.ContainsKey(entry.ProducerId))
+            && expected.Values.All(entry =>
+                actual.TryGetValue(entry.ProducerId, out var other) ? IsSame(entry, other) : entry.LastTimestampMs <= expiredMs
+            );
+
+        // The replay lacks a last batch or a marker from before its snapshot if those records are deleted.
+        bool IsSame(ProducerEntry entry, ProducerEntry other) =>
+            entry.Epoch == other.Epoch
+            && (entry.MarkerOffset < fromOffset || entry.CoordinatorEpoch == other.CoordinatorEpoch)
+            && GetLastBatch(entry) == GetLastBatch(other);
+
+        (long Offset, int Sequence)? GetLastBatch(ProducerEntry entry) =>
+            entry.Count > 0 && entry.Last.LastOffset >= fromOffset ? (entry.Last.LastOffset, entry.LastSequence) : null;
     }
 
     private bool HasSnapshot(long offset) => LoadSnapshot(offset) is not null;

@@ -80,7 +80,13 @@ public sealed class SegmentRebuild : IDisposable
     /// <exception cref="IOException">The disk failed or is full.</exception>
     public bool TryFinish()
     {
-        var transactions = new RebuiltTransactions(Plan, _writer!.WriteBatches(), EndOffset, _resetOffset, _nowMs);
+        var transactions = new RebuiltTransactions(
+            Plan,
+            _writer!.WriteBatches(),
+            EndOffset,
+            _resetOffset,
+            _nowMs - _config.ProducerIdExpirationMs
+        );
         HasMismatch = (_isSparse && !HasOriginalSize) || !transactions.TryIndex();
         LostSnapshot = transactions.LostSnapshot;
         if (!HasMismatch)

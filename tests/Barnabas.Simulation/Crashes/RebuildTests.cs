@@ -126,10 +126,11 @@ public sealed class RebuildTests
         Assert.False(TryRepair(Open("/damaged", isClean: false), Create("/source")));
     }
 
-    // Both batches continue a transaction. The first loses its producer ID; the second gets another, and is not its producer's last.
+    // Offsets 50 and 51 continue transactions, whose markers are at 52 and 53.
     [Theory]
     [InlineData(51, RecordBatchHeader.ProducerIdAt, 7, 53), InlineData(50, RecordBatchHeader.ProducerIdAt + 7, 2, 55)]
-    public void Truncation_that_replays_a_corrupt_producer_ID_needs_a_new_copy(long offset, int at, int bit, long endOffset)
+    [InlineData(51, RecordBatchHeader.ProducerEpochAt + 1, 0, 53), InlineData(51, RecordBatchHeader.BaseSequenceAt + 3, 0, 53)]
+    public void Truncation_that_replays_a_corrupt_producer_field_needs_a_new_copy(long offset, int at, int bit, long endOffset)
     {
         var (log, source) = (Create("/damaged"), Create("/source"));
         Append(log, CreateBatch(Batches, epoch: 0));

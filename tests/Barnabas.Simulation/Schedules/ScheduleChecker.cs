@@ -55,13 +55,13 @@ internal sealed class ScheduleChecker
     /// </summary>
     public void AwaitTrimming()
     {
-        for (var round = 0; round < 20 && Partitions.Any(partition => partition.FindWaste() is not null); round++)
+        foreach (var partition in Partitions)
         {
-            var before = Partitions.Sum(partition => partition.StartOffset);
-            _world.Cluster.RunFor(10_000, () => Partitions.All(partition => partition.FindWaste() is null));
-            if (Partitions.Sum(partition => partition.StartOffset) == before)
+            var before = -1L;
+            for (var round = 0; round < 20 && partition.HasHorizon && partition.StartOffset > before; round++)
             {
-                break;
+                before = partition.StartOffset;
+                _world.Cluster.RunFor(10_000, () => partition.FindWaste() is null);
             }
         }
 

@@ -136,6 +136,9 @@ internal sealed class SchedulePartitionChecker
 
     public long StartOffset => _start;
 
+    /// <summary>Whether the leader has only some of the waiting records in memory.</summary>
+    public bool HasHorizon => GetState(FindLeader()?.Replica)?.Waiting.CompleteBelowOffset != long.MaxValue;
+
     /// <summary>Describes a log that is much larger than its live records, or returns null.</summary>
     public string? FindWaste()
     {
