@@ -160,7 +160,7 @@ public sealed class PartitionLog
 
     /// <summary>
     /// The first offset that this startup's recovery has skipped to keep later records, or that a corrupt base offset of the last batch may
-    /// skip; otherwise -1. Any thread may read it.
+    /// skip, but at least the log start offset; otherwise -1. Any thread may read it.
     /// </summary>
     public long HoleOffset => Volatile.Read(ref _holeOffset);
 

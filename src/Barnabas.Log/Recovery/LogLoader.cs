@@ -203,6 +203,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, Math.Max(logStart, segments[0].BaseOffset), _logEnd);
+        var holeOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset ?? FindDoubtfulGap();
         var log = new PartitionLog(
             new LoadedLog
             {
@@ -219,7 +220,9 @@ internal sealed class LogLoader(LogOpenRequest request)
                 SnapshotOffset = snapshotOffset,
                 IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
                 LostEnd = _lostEnd,
-                HoleOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset ?? FindDoubtfulGap(),
+
+                // A follower that fetches from below its log start offset would take back the deleted records.
+                HoleOffset = holeOffset < logStart ? logStart : holeOffset,
                 Origin =
                     _indexes.Contains(RecoveryMarker.Name) ? LogOrigin.Recovering
                     : hadSegments && request.RecoveryPoint <= _logEnd ? LogOrigin.Kept

@@ -136,6 +136,22 @@ public sealed class PowerFailureTests : IDisposable
         Assert.Equal(6, _fixture.Append(2).BaseOffset);
     }
 
+    [Theory, InlineData(0, 2), InlineData(4, 4)]
+    public void Follower_fetches_a_hole_again_from_the_log_start_offset_on(long logStart, long expected)
+    {
+        Zero(0, 1, 3);
+        Assert.Equal(expected, _fixture.Open(logStart: logStart).Log.HoleOffset);
+    }
+
+    [Theory, InlineData(0, 22), InlineData(30, 30)]
+    public void Follower_fetches_an_unconfirmed_gap_again_from_the_log_start_offset_on(long logStart, long expected)
+    {
+        _fixture.IsReplicated = true;
+        _fixture.Open();
+        _fixture.AppendVerbatim(LogFixture.Batch(2, new() { BaseOffset = 30, PartitionLeaderEpoch = 0 }));
+        Assert.Equal(expected, _fixture.ReopenAfterCrash(logStart: logStart).Log.HoleOffset);
+    }
+
     [Fact]
     public void Hole_in_the_metadata_log_is_reported_as_corruption()
     {
