@@ -99,7 +99,18 @@ internal sealed class FetchLiveness
 
     // Once a segment rolls, its records count as enough for any minimum size. That gives the consumer nothing new, and wakes no fetch.
     private static bool HasUnknownSize(FetchPartition partition, FetchPartitionReads reads) =>
-        GetMinBytes(reads) > 1 && partition.Replica?.View.GetAvailableBytes(partition.WaitOffset, reads.Context.Limit) == int.MaxValue;
+        partition.Replica?.View is { } view
+        && view.GetAvailableBytes(partition.WaitOffset, reads.Context.Limit) == int.MaxValue
+        && (GetMinBytes(reads) > 1 || IsGap(view, partition.WaitOffset, reads.Context.Limit));
+
+    // A mirror keeps the offsets of its source, so all readable offsets can be unused.
+    private static bool IsGap(LogView view, long offset, ReadLimit limit)
+    {
+        var slice = view.Slice(offset, 1, limit, minOneBatch: true);
+        var isEmpty = slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty;
+        slice.Bytes.Release();
+        return isEmpty;
+    }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_context")]
     private static extern ref FetchContext GetContext(FetchSession session);
