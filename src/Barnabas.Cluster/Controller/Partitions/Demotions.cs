@@ -21,12 +21,7 @@ internal sealed class Demotions
 
     private readonly Dictionary<int, Report> _reports = [];
     private readonly BrokenLinks _links = new();
-
-    // Each value is the size that an ISR must keep if the replica leaves it for a new copy, or 0 if it stays.
-    private readonly Dictionary<int, Dictionary<(Uuid TopicId, int Index), int>> _damaged = [];
-
-    // The brokers whose last heartbeat has listed all damage that they know.
-    private readonly HashSet<int> _complete = [];
+    private readonly Dictionary<int, DamageReport> _damaged = [];
 
     /// <summary>Forgets all reports when this controller loses leadership.</summary>
     public void Clear()
@@ -34,7 +29,6 @@ internal sealed class Demotions
         _reports.Clear();
         _links.Clear();
         _damaged.Clear();
-        _complete.Clear();
     }
 
     /// <summary>Stores the report of a heartbeat, and returns the directories whose replicas are kept out of ISRs.</summary>
@@ -83,7 +77,8 @@ internal sealed class Demotions
     public bool TryApply(MetadataImage image, LeaderElection election, int brokerId, bool hasResigned, Decision<MetadataRecord> decision)
     {
         var isComplete = true;
-        var isAffected = _reports.ContainsKey(brokerId) || _links.IsDemoted(brokerId) || _damaged.GetValueOrDefault(brokerId)?.Count > 0;
+        var isAffected =
+            _reports.ContainsKey(brokerId) || _links.IsDemoted(brokerId) || _damaged.GetValueOrDefault(brokerId)?.Replicas.Count > 0;
         foreach (var topic in isAffected ? image.Topics.All : [])
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
@@ -121,7 +116,7 @@ internal sealed class Demotions
     public bool IsSpare(MetadataImage image, LeaderElection election, TopicImage topic, int index, ImmutableArray<int> isr, int brokerId)
     {
         var partition = topic.Partitions[index];
-        if (_damaged.GetValueOrDefault(brokerId)?.GetValueOrDefault((topic.Id, index)) is > 0 and var minIsr)
+        if (_damaged.GetValueOrDefault(brokerId)?.Replicas.GetValueOrDefault((topic.Id, index)) is > 0 and var minIsr)
         {
             return isr.Count(id => id != brokerId) >= minIsr;
         }
@@ -133,23 +128,15 @@ internal sealed class Demotions
 
     /// <summary>Returns whether a broker has reported its replica as damaged.</summary>
     public bool IsDamaged(TopicImage topic, int index, int brokerId) =>
-        _damaged.TryGetValue(brokerId, out var replicas) && replicas.ContainsKey((topic.Id, index));
+        _damaged.TryGetValue(brokerId, out var report) && report.Replicas.ContainsKey((topic.Id, index));
 
     /// <summary>Returns whether this controller has a complete list of a broker's damaged replicas.</summary>
-    public bool KnowsDamage(int brokerId) => _complete.Contains(brokerId);
+    public bool KnowsDamage(int brokerId) => _damaged.GetValueOrDefault(brokerId) is { IsComplete: true };
 
     private void AddDamage(BrokerHeartbeatRequest heartbeat)
     {
-        var damaged = _damaged[heartbeat.BrokerId] = [];
-        heartbeat.DamagedReplicas.ForEach(replica => damaged[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
-        if (heartbeat.IsDamageIncomplete)
-        {
-            _complete.Remove(heartbeat.BrokerId);
-        }
-        else
-        {
-            _complete.Add(heartbeat.BrokerId);
-        }
+        var report = _damaged[heartbeat.BrokerId] = new DamageReport(IsComplete: !heartbeat.IsDamageIncomplete);
+        heartbeat.DamagedReplicas.ForEach(replica => report.Replicas[(replica.TopicId, replica.PartitionIndex)] = replica.MinIsrForCopy);
     }
 
     private bool IsImpaired(MetadataImage image, TopicImage topic, int index, int brokerId) =>
@@ -196,6 +183,13 @@ internal sealed class Demotions
         };
         var cause = needsConfirmation ? report.GetConfirmed(directory) : report.Causes.GetValueOrDefault(directory);
         return cause.Affects(topic.Name) ? cause : Impairment.None;
+    }
+
+    /// <summary>The damaged replicas in a broker's last heartbeat, and whether it has listed all that it knows.</summary>
+    private sealed record DamageReport(bool IsComplete)
+    {
+        /// <summary>Each value is the size that an ISR must keep if the replica leaves it for a new copy, or 0 if it stays.</summary>
+        public Dictionary<(Uuid TopicId, int Index), int> Replicas { get; } = [];
     }
 
     /// <summary>The impaired directories of one registration of a broker, with its default of <c>min.insync.replicas</c>.</summary>

@@ -135,7 +135,7 @@ public static class PartitionReassignments
                 : election.Assign(topic, index, Reassignment.Revert(image, partition), demotions, decision) ? ApiError.None
                 : new ApiError(
                     ErrorCode.InvalidReplicaAssignment,
-                    $"No original replica of {name}-{index} is in the ISR. Wait until one catches up, " + "then cancel the reassignment."
+                    $"No original replica of {name}-{index} is in the ISR. Wait until one catches up, then cancel the reassignment."
                 );
         }
 
