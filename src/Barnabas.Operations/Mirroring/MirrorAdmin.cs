@@ -26,12 +26,8 @@ internal sealed class MirrorAdmin(Admin admin)
     /// <summary>How long a command waits for a broker that the others do not need.</summary>
     private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(10);
 
-    /// <inheritdoc cref="MirrorDamage.ReadAsync"/>
-    public Task<List<(string Topic, string Problem)>> FindDamageAsync(
-        IEnumerable<MirrorTopic> topics,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => MirrorDamage.ReadAsync(admin, [.. topics.Select(topic => topic.Info)], timeout, cancellationToken);
+    /// <summary>The client of the cluster that has the mirrors.</summary>
+    public Admin Admin => admin;
 
     /// <summary>Returns the mirrors, sorted by name. It needs DescribeConfigs on the cluster.</summary>
     public async Task<List<MirrorDefinition>> ListAsync(CancellationToken cancellationToken) =>

@@ -102,7 +102,8 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     public async Task<List<string>> FindDamageAsync(MirrorStatus status, CancellationToken cancellationToken)
     {
         var timeout = TimeSpan.FromSeconds(IsForced ? 2 : 10);
-        var damage = await mirrors.FindDamageAsync(Select(status).Where(IsWaiting), timeout, cancellationToken).ConfigureAwait(false);
+        var topics = Select(status).Where(IsWaiting).Select(topic => topic.Info);
+        var damage = await MirrorDamage.ReadAsync(mirrors.Admin, [.. topics], timeout, cancellationToken).ConfigureAwait(false);
         return damage.ConvertAll(each =>
             IsForced
                 ? $"{each.Problem}. Consumers stop at the offsets that 'barnabas doctor' names, and a promoted topic cannot be resynced"
