@@ -52,14 +52,13 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
         }
     }
 
-    // Without a snapshot after the damage, or with one that was derived from it, so were the later transaction indexes.
+    // The log's producer state and later transaction indexes may come from the damaged bytes. Only a snapshot can show that they do not.
     private bool MatchesLaterState(ProducerStates replayed)
     {
         if (LoadSnapshot(endOffset) is not { } stored)
         {
             LostSnapshot = ProducerSnapshot.ToBytes(replayed);
-            return HasSnapshot(plan.Next.BaseOffset)
-                || !replayed.Entries.Any(entry => entry.TransactionFirstOffset >= 0 || entry.MarkerOffset >= 0);
+            return HasSnapshot(plan.Next.BaseOffset) || !replayed.Entries.Any();
         }
 
         if (!HasSameProducers(stored, replayed))

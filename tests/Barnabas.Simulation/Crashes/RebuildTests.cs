@@ -21,6 +21,7 @@ public sealed class RebuildTests
     private static readonly LogConfig Config = LogConfig.Default with { IndexIntervalBytes = 100, RetentionMs = -1 };
 
     private readonly SimDisk _disk = new(new SimClock(), new Randomness(1));
+    private Func<int, int, byte[]> _createBatch = CreateBatch;
 
     public static TheoryData<string> Damages => ["flip", "first", "shorten", "delete", "oldest", "several", "unmarked"];
 
@@ -137,6 +138,18 @@ public sealed class RebuildTests
         Files.Flip(offset, at, bit);
         log.TruncateTo(endOffset);
         log.Publish(endOffset);
+        Assert.False(TryRepair(log, source));
+    }
+
+    [Fact]
+    public void Sequence_that_was_replayed_from_a_corrupt_header_without_a_snapshot_needs_a_new_copy()
+    {
+        _createBatch = CreateIdempotentBatch;
+        Create("/damaged").Close();
+        Files.Flip(24, RecordBatchHeader.BaseSequenceAt + 3, bit: 0);
+        Files.List(".snapshot").ForEach(_disk.Delete);
+        var (log, source) = (Open("/damaged", isClean: true), Create("/source"));
+        Assert.NotEqual(source.DescribeProducers(), log.DescribeProducers());
         Assert.False(TryRepair(log, source));
     }
 
@@ -279,6 +292,26 @@ public sealed class RebuildTests
         return writer.Written.ToArray();
     }
 
+    // Each producer writes 25 batches in a row.
+    private static byte[] CreateIdempotentBatch(int offset, int epoch)
+    {
+        using var writer = new ByteWriter();
+        using var builder = new RecordBatchBuilder(writer);
+        builder.Begin(
+            new BatchOptions
+            {
+                BaseOffset = offset,
+                PartitionLeaderEpoch = epoch,
+                ProducerId = offset / 25,
+                ProducerEpoch = 0,
+                BaseSequence = offset % 25,
+            }
+        );
+        builder.Append(NowMs, default, new byte[20]);
+        builder.End();
+        return writer.Written.ToArray();
+    }
+
     private void Damage(string kind)
     {
         Action damage = kind switch
@@ -307,7 +340,7 @@ public sealed class RebuildTests
         var log = Open(root, isClean: false);
         for (var offset = 0; offset < Batches; offset++)
         {
-            var batch = CreateBatch(offset, epoch);
+            var batch = _createBatch(offset, epoch);
             log.Config = Config with { SegmentBytes = offset % 10 == 0 ? batch.Length : Config.SegmentBytes };
             if (offset != omitted)
             {
