@@ -7,6 +7,7 @@ using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Messages;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
+using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
@@ -101,6 +102,47 @@ public sealed class FollowerTests
         Assert.Equal(end, replica.View.LogEndOffset);
     }
 
+    // The truncation would change the position that the new entry has sent.
+    [Fact]
+    public void Truncation_that_waits_for_a_flush_is_not_retried_after_its_fetcher_entry_is_replaced()
+    {
+        var replica = _leader.Node!.Find(_world.TopicId, 0)!;
+        _world.Hosts.ToList().ForEach(other => _world.Network.Block(_leader.Address, other.Address));
+        _world.RunUntil(() => replica.View.LogEndOffset > replica.View.HighWatermark, "the leader has unreplicated records");
+        _world.RunUntil(() => FindNextLeader() is not null, "another broker leads");
+        var (next, end) = (FindNextLeader()!, replica.View.LogEndOffset);
+        HealAllButClients();
+        _world.RunUntil(() => GetFetchers(_leader).ContainsKey(next.Id), "the former leader follows");
+
+        _leader.Loops.Hang(ThreadKind.Disk);
+        replica.Shard.Loop.Post(new ActionTask(replica.Flushes.FlushSoon));
+        var fetcher = GetFetchers(_leader)[next.Id];
+        var entries = PrivateField<ReplicaFetcher, Dictionary<(Uuid, int), FollowedPartition>>.Get(fetcher);
+        _world.RunUntil(
+            () => entries.GetValueOrDefault((_world.TopicId, 0))?.Task is { Diverging: not null, Error: ErrorCode.ReplicaNotAvailable },
+            "the truncation waits"
+        );
+        _world.Network.Block(_leader.Address, next.Address);
+        _leader.Loops.Hang(ThreadKind.None);
+        _world.RunUntil(() => !replica.Flushes.HasJobs, "the flush has ended");
+
+        fetcher.Remove(replica);
+        fetcher.Add(replica, replica.State.LeaderEpoch);
+        _world.RunFor(100);
+        Assert.Equal(end, replica.View.LogEndOffset);
+        HealAllButClients();
+        _world.RunUntil(() => _world.AreInSync() && _world.AreEqual(), "the new entry truncates the log");
+
+        void HealAllButClients()
+        {
+            _world.Network.Heal();
+            _world.Hosts.ToList().ForEach(host => _world.Network.Block(_world.ClientAddress, host.Address));
+        }
+
+        ClusterHost? FindNextLeader() =>
+            _world.Hosts.FirstOrDefault(host => host != _leader && host.Node!.Find(_world.TopicId, 0)?.State.IsLeader == true);
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void High_watermark_does_not_wait_for_a_stopped_follower_outside_the_ISR(bool isClean)
     {
@@ -159,12 +201,17 @@ public sealed class FollowerTests
         // Every change of the partition, such as its new directory or a smaller ISR, would add the new replica again.
         _world.RunFor(WholeClusterWorld.SettledMs);
         var end = follower.Node.Find(_world.TopicId, 0)!.View.LogEndOffset;
-        var replication = PrivateField<BrokerStage, BrokerReplication>.Get(follower.Node.Broker);
-        var fetchers = PrivateField<BrokerReplication, ReplicaFetchers>.Get(replication);
-        PrivateField<ReplicaFetchers, Dictionary<int, ReplicaFetcher>>.Get(fetchers)[_leader.Id].Remove(old);
+        GetFetchers(follower)[_leader.Id].Remove(old);
         RunUntilFollowerPasses(() => end + 30);
 
         void RunUntilFollowerPasses(Func<long> getOffset) =>
             _world.RunUntil(() => follower.Node.Find(_world.TopicId, 0)?.View.LogEndOffset > getOffset(), "the new replica fetches");
+    }
+
+    private static Dictionary<int, ReplicaFetcher> GetFetchers(ClusterHost host)
+    {
+        var replication = PrivateField<BrokerStage, BrokerReplication>.Get(host.Node!.Broker);
+        var fetchers = PrivateField<BrokerReplication, ReplicaFetchers>.Get(replication);
+        return PrivateField<ReplicaFetchers, Dictionary<int, ReplicaFetcher>>.Get(fetchers);
     }
 }

@@ -18,6 +18,9 @@ public sealed class RebuildTests
 {
     private const long NowMs = 1_000_000;
     private const int Batches = 55;
+
+    // The position of the lowest byte of a marker's coordinator epoch.
+    private const int CoordinatorEpochEndAt = RecordBatchHeader.HeaderBytes + 15;
     private static readonly LogConfig Config = LogConfig.Default with { IndexIntervalBytes = 100, RetentionMs = -1 };
 
     private readonly SimDisk _disk = new(new SimClock(), new Randomness(1));
@@ -131,6 +134,7 @@ public sealed class RebuildTests
     [Theory]
     [InlineData(51, RecordBatchHeader.ProducerIdAt, 7, 53), InlineData(50, RecordBatchHeader.ProducerIdAt + 7, 2, 55)]
     [InlineData(51, RecordBatchHeader.ProducerEpochAt + 1, 0, 53), InlineData(51, RecordBatchHeader.BaseSequenceAt + 3, 0, 53)]
+    [InlineData(52, CoordinatorEpochEndAt, 0, 55)]
     public void Truncation_that_replays_a_corrupt_producer_field_needs_a_new_copy(long offset, int at, int bit, long endOffset)
     {
         var (log, source) = (Create("/damaged"), Create("/source"));

@@ -293,6 +293,25 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public void Report_of_a_damaged_replica_ends_with_the_replica()
+    {
+        var cluster = new DamagedCluster(replicas: 1);
+        var replica = cluster.GetReplica(1)!;
+        cluster.GetFiles(1).Flip(12);
+        cluster[1].Disk.EvictAll();
+        cluster.Fetch(12);
+        cluster.World.RunFor(20_000);
+        Assert.True(IsReported());
+
+        // The repair notices the end only in its next attempt.
+        cluster.World.Call<DeleteTopicsResponse>(cluster[2], new DeleteTopicsRequest { TimeoutMs = 900, Topics = [new() { Name = "t" }] });
+        cluster.World.Require(() => replica.HasEnded, "the replica is removed");
+        Assert.False(IsReported());
+
+        bool IsReported() => cluster[1].Node!.Broker.Conditions.Describe().Conditions.Exists(each => each is { Topic: "t", EndedMs: -1 });
+    }
+
+    [Fact]
     public void Known_corruption_is_found_again_after_a_restart()
     {
         var cluster = new DamagedCluster(replicas: 2, settings: (ScrubRate, "0"));
