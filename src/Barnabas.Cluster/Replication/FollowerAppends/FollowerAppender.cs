@@ -130,7 +130,9 @@ internal sealed class FollowerAppender(Replica replica)
     /// </summary>
     public ErrorCode TruncateAtHole(in LeaderResponse response)
     {
-        var atEnd = response with { FetchOffset = replica.Log.LogEndOffset, LastEpoch = LastEpoch };
+        // A hole that begins below the log start offset can hide the end of a transaction, so the producer state is discarded too.
+        var startOffset = Math.Max(response.LogStartOffset, replica.View.LogStartOffset);
+        var atEnd = response with { FetchOffset = replica.Log.LogEndOffset, LastEpoch = LastEpoch, LogStartOffset = startOffset };
         var error = Truncate(atEnd, new EpochEntry(LastEpoch, replica.Log.HoleOffset));
         if (error != ErrorCode.None)
         {

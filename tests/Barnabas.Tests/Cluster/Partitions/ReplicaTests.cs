@@ -354,6 +354,28 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void Hole_that_begins_below_the_log_start_offset_leaves_no_transaction_open()
+    {
+        var log = new LogFixture { IsReplicated = true };
+        log.Append(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            }
+        );
+        log.AppendVerbatim(LogFixture.Batch(1, new BatchOptions { BaseOffset = 5, PartitionLeaderEpoch = 0 }));
+        log.ReopenAfterCrash(logStart: 3);
+        using var follower = new ReplicaFixture(log, isLeader: false);
+        follower.Turn(() => follower.Replica.Following.TruncateAtHole(new LeaderResponse(5, 3, 0, default, 0, 0)));
+        Assert.Equal(ErrorCode.None, follower.Replicate(epoch: 0, offset: 3, highWatermark: 4));
+        Assert.Equal((3, 4), (follower.View.LogStartOffset, follower.View.LastStableOffset));
+    }
+
+    [Fact]
     public void Truncation_is_deferred_while_a_flush_is_running()
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, isr: [1, 2]);
