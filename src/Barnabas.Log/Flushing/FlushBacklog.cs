@@ -77,6 +77,9 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
         return latest;
     }
 
+    /// <summary>Returns whether a snapshot has no file yet, even if a job has taken it.</summary>
+    internal bool HasUnwrittenSnapshot(long offset) => _unwritten?.Exists(each => each.Offset == offset && each.Bytes is not null) == true;
+
     internal void DropSnapshotsAbove(long offset)
     {
         _snapshots.RemoveAll(snapshot => snapshot.Offset > offset);

@@ -56,10 +56,14 @@ public sealed class LogRepair
             return null;
         }
 
-        // A pending flush would overwrite the new segment's files, and a replay of the shared journal its bytes.
+        // A pending flush would overwrite the new segment's files, and a replay of the shared journal its bytes. The rebuild
+        // also needs the producer snapshot that the flush writes.
         var plan = damage.IsMissing ? RebuildPlan.ForMissing(view, view.Segments[index]) : RebuildPlan.ForCorrupt(view, index);
         Segment[] affected = [.. plan.Earlier, .. plan.Old];
-        var isBusy = _backlog.CountFlushed(affected) < affected.Length || affected.Any(segment => segment.Lease.Journaled is not null);
+        var isBusy =
+            _backlog.CountFlushed(affected) < affected.Length
+            || _backlog.HasUnwrittenSnapshot(plan.Next.BaseOffset)
+            || affected.Any(segment => segment.Lease.Journaled is not null);
         return !isBusy && _log.Compaction.TryExclude() is { } onEnded ? new SegmentRebuild(_log, plan, nowMs, onEnded) : null;
     }
 

@@ -84,15 +84,22 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
         var fromOffset = Math.Max(Math.Max(segment.BaseOffset, plan.View.LogStartOffset), resetOffset <= endOffset ? resetOffset : -1);
         var actual = stored.Entries.ToDictionary(entry => entry.ProducerId);
         var expected = replayed.Entries.Where(entry => entry.LastOffset >= fromOffset).ToDictionary(entry => entry.ProducerId);
+
+        // Evictions follow the order of the log, and spare open transactions.
+        var evictedBelow = stored.Entries.Where(entry => entry.TransactionFirstOffset < 0).Min(entry => (long?)entry.LastOffset)
+            ?? endOffset;
         return actual.Values.All(entry => entry.LastOffset < fromOffset || expected.ContainsKey(entry.ProducerId))
             && expected.Values.All(entry =>
-                actual.TryGetValue(entry.ProducerId, out var other) ? IsSame(entry, other) : entry.LastTimestampMs <= expiredMs
+                actual.TryGetValue(entry.ProducerId, out var other)
+                    ? IsSame(entry, other)
+                    : entry.LastTimestampMs <= expiredMs || entry.LastOffset < evictedBelow
             );
 
-        // The replay lacks a last batch or a marker from before its snapshot if those records are deleted.
+        // The replay lacks a last batch or a marker from before its snapshot if those records are deleted. A producer that has expired
+        // and returned has no coordinator epoch.
         bool IsSame(ProducerEntry entry, ProducerEntry other) =>
             entry.Epoch == other.Epoch
-            && (entry.MarkerOffset < fromOffset || entry.CoordinatorEpoch == other.CoordinatorEpoch)
+            && (entry.MarkerOffset < fromOffset || other.CoordinatorEpoch < 0 || entry.CoordinatorEpoch == other.CoordinatorEpoch)
             && GetLastBatch(entry) == GetLastBatch(other);
 
         (long Offset, int Sequence)? GetLastBatch(ProducerEntry entry) =>

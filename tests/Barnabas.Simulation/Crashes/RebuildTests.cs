@@ -158,6 +158,59 @@ public sealed class RebuildTests
     }
 
     [Fact]
+    public void Evicted_producer_needs_no_new_copy()
+    {
+        _createBatch = CreateIdempotentBatch;
+        var log = Create("/damaged", beforeAppend: (each, offset) =>
+        {
+            if (offset is 26 or 28)
+            {
+                each.Publish(offset);
+                each.SweepProducers(nowUs: offset, minIdleUs: 1, evicts: true);
+            }
+        });
+        Assert.Equal([1, 2], log.DescribeProducers().Select(producer => producer.ProducerId).Order());
+        Files.Flip(27);
+        Assert.True(TryRepair(log, Create("/source")));
+    }
+
+    [Fact]
+    public void Transactional_producer_that_has_expired_and_returned_needs_no_new_copy()
+    {
+        const long EarlierMs = NowMs - 1_000;
+        _createBatch = (offset, epoch) =>
+            offset switch
+            {
+                21 or 22 => CreateBatch(offset, epoch, producer: 7, sequence: 21 - offset, isTransactional: true, timestampMs: EarlierMs),
+                29 or 31 => CreateBatch(offset, epoch, producer: 7, sequence: 30 - offset, isTransactional: true),
+                _ => CreateBatch(offset, epoch, producer: 1, sequence: offset, isTransactional: false),
+            };
+        var log = Create("/damaged", beforeAppend: (each, offset) =>
+        {
+            each.Publish(offset);
+            each.ExpireProducers(offset == 25 ? EarlierMs + Config.ProducerIdExpirationMs : 0);
+        });
+        Files.Flip(27);
+        Assert.True(TryRepair(log, Create("/source")));
+    }
+
+    [Fact]
+    public void Rebuild_waits_for_the_flush_that_writes_the_next_producer_snapshot()
+    {
+        var log = Create("/damaged");
+        Files.Flip(52);
+        FindDamage(log);
+        var damage = Assert.Single(DamagedRange.List(log.View));
+        Assert.Null(log.Repair.Begin(damage, NowMs));
+        log.Publish(Batches);
+        var flush = log.BeginFlush(includeActive: false);
+        Assert.Null(log.Repair.Begin(Assert.Single(DamagedRange.List(log.View)), NowMs));
+        flush.Run();
+        log.CompleteFlush(flush);
+        Assert.True(TryRepair(log, Create("/source")));
+    }
+
+    [Fact]
     public void Invalid_producer_snapshot_makes_the_replay_start_earlier()
     {
         Create("/damaged").Close();
@@ -188,7 +241,7 @@ public sealed class RebuildTests
         Assert.Equal(Read(source, 22), Read(log, 22));
     }
 
-    private static bool TryRepair(PartitionLog log, PartitionLog source)
+    private static void FindDamage(PartitionLog log)
     {
         for (var offset = 0L; offset < log.LogEndOffset; )
         {
@@ -200,7 +253,11 @@ public sealed class RebuildTests
 
             offset = check.EndOffset;
         }
+    }
 
+    private static bool TryRepair(PartitionLog log, PartitionLog source)
+    {
+        FindDamage(log);
         while (DamagedRange.List(log.View) is [var damage, ..])
         {
             Flush(log);
@@ -268,7 +325,26 @@ public sealed class RebuildTests
     private static byte[] CreateBatch(int offset, int epoch)
     {
         var (producer, number) = (offset % 2, offset / 2);
-        var isMarker = number % 3 == 2;
+        var sequence = number % 3 == 2 ? -1 : number - (number / 3);
+        return CreateBatch(offset, epoch, producer, sequence, isTransactional: true, commits: ((number / 3) + producer) % 2 == 0);
+    }
+
+    // Each producer writes 25 batches in a row.
+    private static byte[] CreateIdempotentBatch(int offset, int epoch) =>
+        CreateBatch(offset, epoch, offset / 25, offset % 25, isTransactional: false);
+
+    // A transactional batch with the sequence -1 is a marker.
+    private static byte[] CreateBatch(
+        int offset,
+        int epoch,
+        long producer,
+        int sequence,
+        bool isTransactional,
+        bool commits = true,
+        long timestampMs = NowMs
+    )
+    {
+        var isMarker = isTransactional && sequence < 0;
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
         builder.Begin(
@@ -278,40 +354,20 @@ public sealed class RebuildTests
                 PartitionLeaderEpoch = epoch,
                 ProducerId = producer,
                 ProducerEpoch = 0,
-                BaseSequence = isMarker ? -1 : number - (number / 3),
-                IsTransactional = true,
+                BaseSequence = sequence,
+                IsTransactional = isTransactional,
                 IsControl = isMarker,
             }
         );
         if (isMarker)
         {
-            ControlRecords.AppendMarker(builder, NowMs, commit: ((number / 3) + producer) % 2 == 0, coordinatorEpoch: 0);
+            ControlRecords.AppendMarker(builder, timestampMs, commits, coordinatorEpoch: 0);
         }
         else
         {
-            builder.Append(NowMs, default, new byte[20]);
+            builder.Append(timestampMs, default, new byte[20]);
         }
 
-        builder.End();
-        return writer.Written.ToArray();
-    }
-
-    // Each producer writes 25 batches in a row.
-    private static byte[] CreateIdempotentBatch(int offset, int epoch)
-    {
-        using var writer = new ByteWriter();
-        using var builder = new RecordBatchBuilder(writer);
-        builder.Begin(
-            new BatchOptions
-            {
-                BaseOffset = offset,
-                PartitionLeaderEpoch = epoch,
-                ProducerId = offset / 25,
-                ProducerEpoch = 0,
-                BaseSequence = offset % 25,
-            }
-        );
-        builder.Append(NowMs, default, new byte[20]);
         builder.End();
         return writer.Written.ToArray();
     }
@@ -337,13 +393,14 @@ public sealed class RebuildTests
         _disk.SyncAll();
     }
 
-    private PartitionLog Create(string root, int epoch = 0, int omitted = -1)
+    private PartitionLog Create(string root, int epoch = 0, int omitted = -1, Action<PartitionLog, int>? beforeAppend = null)
     {
         _disk.DeleteDirectory(root);
         _disk.CreateDirectory(root);
         var log = Open(root, isClean: false);
         for (var offset = 0; offset < Batches; offset++)
         {
+            beforeAppend?.Invoke(log, offset);
             var batch = _createBatch(offset, epoch);
             log.Config = Config with { SegmentBytes = offset % 10 == 0 ? batch.Length : Config.SegmentBytes };
             if (offset != omitted)
