@@ -85,9 +85,8 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
         var actual = stored.Entries.ToDictionary(entry => entry.ProducerId);
         var expected = replayed.Entries.Where(entry => entry.LastOffset >= fromOffset).ToDictionary(entry => entry.ProducerId);
 
-        // Evictions follow the order of the log, and spare open transactions.
-        var evictedBelow = stored.Entries.Where(entry => entry.TransactionFirstOffset < 0).Min(entry => (long?)entry.LastOffset)
-            ?? endOffset;
+        // Evictions follow the order of the log, and spare open transactions. A replay that stopped at damage can lose all producers.
+        var evictedBelow = stored.Entries.Where(entry => entry.TransactionFirstOffset < 0).Min(entry => (long?)entry.LastOffset) ?? -1;
         return actual.Values.All(entry => entry.LastOffset < fromOffset || expected.ContainsKey(entry.ProducerId))
             && expected.Values.All(entry =>
                 actual.TryGetValue(entry.ProducerId, out var other)
@@ -99,7 +98,7 @@ internal sealed class RebuiltTransactions(RebuildPlan plan, Segment segment, lon
         // and returned has no coordinator epoch.
         bool IsSame(ProducerEntry entry, ProducerEntry other) =>
             entry.Epoch == other.Epoch
-            && (entry.MarkerOffset < fromOffset || other.CoordinatorEpoch < 0 || entry.CoordinatorEpoch == other.CoordinatorEpoch)
+            && (entry.MarkerOffset < fromOffset || other.CoordinatorEpoch == -1 || entry.CoordinatorEpoch == other.CoordinatorEpoch)
             && GetLastBatch(entry) == GetLastBatch(other);
 
         (long Offset, int Sequence)? GetLastBatch(ProducerEntry entry) =>

@@ -134,7 +134,7 @@ public sealed class RebuildTests
     [Theory]
     [InlineData(51, RecordBatchHeader.ProducerIdAt, 7, 53), InlineData(50, RecordBatchHeader.ProducerIdAt + 7, 2, 55)]
     [InlineData(51, RecordBatchHeader.ProducerEpochAt + 1, 0, 53), InlineData(51, RecordBatchHeader.BaseSequenceAt + 3, 0, 53)]
-    [InlineData(52, CoordinatorEpochEndAt, 0, 55)]
+    [InlineData(52, CoordinatorEpochEndAt, 0, 55), InlineData(52, CoordinatorEpochEndAt - 3, 7, 55)]
     public void Truncation_that_replays_a_corrupt_producer_field_needs_a_new_copy(long offset, int at, int bit, long endOffset)
     {
         var (log, source) = (Create("/damaged"), Create("/source"));
@@ -154,6 +154,17 @@ public sealed class RebuildTests
         Files.List(".snapshot").ForEach(_disk.Delete);
         var (log, source) = (Open("/damaged", isClean: true), Create("/source"));
         Assert.NotEqual(source.DescribeProducers(), log.DescribeProducers());
+        Assert.False(TryRepair(log, source));
+    }
+
+    [Fact]
+    public void Replay_that_has_lost_all_producers_needs_a_new_copy()
+    {
+        _createBatch = (offset, epoch) => CreateBatch(offset, epoch, producer: offset == 52 ? 7 : -1, sequence: 0, isTransactional: false);
+        var (log, source) = (Create("/damaged"), Create("/source"));
+        Files.Flip(52, RecordBatchHeader.ProducerIdAt, bit: 7);
+        log.TruncateTo(54);
+        log.Publish(54);
         Assert.False(TryRepair(log, source));
     }
 
