@@ -63,6 +63,12 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     /// </summary>
     public abstract void Leave(Action onLeft);
 
+    /// <summary>
+    /// Returns whether this member still has an identity. The generation alone cannot show that, because it starts again in a group that
+    /// the coordinator has lost.
+    /// </summary>
+    public bool HasIdentity(string memberId, int generation) => MemberId == memberId && Generation == generation;
+
     /// <summary>Handles a commit that the coordinator rejected because of this member's generation or identity.</summary>
     public abstract void OnCommitRejected(ErrorCode error);
 

@@ -147,8 +147,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
 
                 if (failure is not null && current is not null && IsMembershipError(failure.Error))
                 {
-                    // Ignore the error if the member has since joined a newer generation.
-                    if (current.Generation == generation)
+                    // Ignore the error if the member has rejoined since.
+                    if (current.HasIdentity(memberId, generation))
                     {
                         current.OnCommitRejected(failure.Error);
                     }

@@ -227,7 +227,7 @@ internal sealed class TransactionInput
             var current = await _consumer
                 .CallAsync(() =>
                 {
-                    if (_consumer.Group?.Member is { } member && member.Generation == rejected.Generation)
+                    if (_consumer.Group?.Member is { } member && member.HasIdentity(rejected.MemberId, rejected.Generation))
                     {
                         member.OnCommitRejected(error);
                     }
@@ -235,7 +235,7 @@ internal sealed class TransactionInput
                     return offsets.Exists(each => each.Run.IsInvalid) ? null : GetGroupMetadata();
                 })
                 .ConfigureAwait(false);
-            if (current is null || current.Generation != rejected.Generation)
+            if (current is null || current != rejected)
             {
                 return current;
             }
