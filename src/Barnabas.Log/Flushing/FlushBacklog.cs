@@ -31,13 +31,18 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     /// <summary>Writes what remains when the log closes.</summary>
     internal LogCloser Closer => closer;
 
-    /// <summary>Creates a backlog with the segments and leader epochs that recovery rebuilt but has not written yet.</summary>
+    /// <summary>Creates a backlog with the indexes, snapshots and leader epochs that recovery rebuilt but has not written yet.</summary>
     internal static FlushBacklog FromLoadedLog(LoadedLog loaded)
     {
         var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath, new LogCloser(loaded)) { _directoryChanged = true };
         backlog._sealed.AddRange(loaded.Unflushed);
         backlog._epochsChanged = !ReferenceEquals(loaded.Epochs, loaded.StoredEpochs);
         backlog._lostEnd = loaded.LostEnd;
+        foreach (var (offset, bytes) in loaded.LostSnapshots)
+        {
+            backlog.AddSnapshot(offset, bytes);
+        }
+
         return backlog;
     }
 

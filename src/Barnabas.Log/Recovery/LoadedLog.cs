@@ -26,6 +26,9 @@ internal sealed class LoadedLog
 
     internal required ProducerStates Producers { get; init; }
 
+    /// <summary>The producer snapshots that the flush of <see cref="Unflushed"/> must write.</summary>
+    internal IReadOnlyList<(long Offset, byte[] Bytes)> LostSnapshots { get; init; } = [];
+
     internal required LeaderEpochs Epochs { get; init; }
 
     /// <summary>

@@ -199,7 +199,8 @@ internal sealed class LogLoader(LogOpenRequest request)
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
-        var producers = LoadProducers(segments, snapshots);
+        var lostSnapshots = new LostSnapshots(segments, _scanned, snapshots);
+        var producers = LoadProducers(segments, snapshots, lostSnapshots);
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, Math.Max(logStart, segments[0].BaseOffset), _logEnd);
@@ -214,6 +215,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 Segments = segments,
                 Unflushed = [.. segments[..^1].Where(_scanned.Contains)],
                 Producers = producers,
+                LostSnapshots = lostSnapshots.Rebuilt,
                 Epochs = MissingEpochs.Fill(_epochs.TruncatedTo(_logEnd).StartingAt(logStart), segments, logStart),
                 StoredEpochs = _storedEpochs,
                 HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
@@ -257,7 +259,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             : null;
 
     // A replay across damage misses batches, such as the marker of a transaction, so it starts again at a snapshot after the damage.
-    private ProducerStates LoadProducers(Segment[] segments, List<long> snapshots)
+    private ProducerStates LoadProducers(Segment[] segments, List<long> snapshots, LostSnapshots lost)
     {
         var resetOffset = ProducerReset.GetOffset(request.Config, request.Partition.Partition);
         var damageEnds =
@@ -285,7 +287,17 @@ internal sealed class LogLoader(LogOpenRequest request)
             );
 
         ProducerStates Replay(long endOffset) =>
-            ProducerReplay.Load(_disk, segments, FindScanned(endOffset), endOffset, resetOffset, snapshots, OnAborted, _rebuilt.Add);
+            ProducerReplay.Load(
+                _disk,
+                segments,
+                FindScanned(endOffset),
+                endOffset,
+                resetOffset,
+                snapshots,
+                OnAborted,
+                _rebuilt.Add,
+                onSegmentStart: lost.OnSegmentStart
+            );
     }
 
     private void LoadEpochs()

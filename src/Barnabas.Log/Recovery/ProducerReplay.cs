@@ -15,7 +15,8 @@ internal static class ProducerReplay
     /// list, the directory is read. Replayed abort markers are reported to <paramref name="onAborted"/>. No producer expires here: the wall
     /// clock may have jumped while the log was closed, and a producer that received no response retries with its old sequence.
     /// All producers are forgotten at <paramref name="resetOffset"/>, unless it is -1. An <paramref name="unwritten"/> snapshot counts as a
-    /// file: after retention, it can be the only trace of a producer.
+    /// file: after retention, it can be the only trace of a producer. <paramref name="onSegmentStart"/> receives the state at the base
+    /// offset of each segment that the replay reaches, and must not keep it.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
@@ -26,7 +27,8 @@ internal static class ProducerReplay
         List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
         Action<string>? onInvalid = null,
-        (long Offset, byte[] Bytes)? unwritten = null
+        (long Offset, byte[] Bytes)? unwritten = null,
+        Action<Segment, ProducerStates>? onSegmentStart = null
     )
     {
         var states = new ProducerStates();
@@ -41,12 +43,17 @@ internal static class ProducerReplay
 
         if (from <= resetOffset && resetOffset <= endOffset)
         {
-            Replay(segments, from, resetOffset, states, onAborted);
+            Replay(segments, from, resetOffset, states, onAborted, onSegmentStart);
             states.ForgetAll();
             from = resetOffset;
         }
 
-        Replay(segments, from, endOffset, states, onAborted);
+        Replay(segments, from, endOffset, states, onAborted, onSegmentStart);
+        if (segments[^1].BaseOffset == endOffset)
+        {
+            onSegmentStart?.Invoke(segments[^1], states);
+        }
+
         return states;
     }
 
@@ -117,11 +124,17 @@ internal static class ProducerReplay
         long from,
         long endOffset,
         ProducerStates states,
-        Action<Segment, AbortedTransaction>? onAborted
+        Action<Segment, AbortedTransaction>? onAborted,
+        Action<Segment, ProducerStates>? onSegmentStart
     )
     {
         for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
         {
+            if (segments[i].BaseOffset >= from)
+            {
+                onSegmentStart?.Invoke(segments[i], states);
+            }
+
             var segmentEnd = i + 1 < segments.Length ? segments[i + 1].BaseOffset : long.MaxValue;
             if (segmentEnd > from && from < endOffset)
             {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
@@ -221,6 +222,40 @@ public sealed class RebuildTests
         Assert.True(TryRepair(log, Create("/source")));
     }
 
+    [Theory, InlineData(30, 27), InlineData(31, 27), InlineData(45, 27), InlineData(45, 33)]
+    public void Crash_between_a_roll_and_its_flush_causes_no_later_copy(int crashOffset, int damagedOffset)
+    {
+        var log = CrashBeforeFlush(crashOffset);
+        AppendRange(log, crashOffset, Batches);
+        log.Close();
+        Files.Flip(damagedOffset);
+        (log, var source) = (Open("/damaged", isClean: true), Create("/source"));
+        Assert.True(TryRepair(log, source));
+        AssertEqual(source, log);
+        Assert.All([30, 40], offset =>
+            Assert.Equal(
+                SmallFile.Read(_disk, $"/source/t-0/{offset:D20}.snapshot"),
+                SmallFile.Read(_disk, $"/damaged/t-0/{offset:D20}.snapshot")
+            )
+        );
+    }
+
+    [Theory, InlineData("flip"), InlineData("delete")]
+    public void Recovery_writes_no_snapshot_after_damage(string damage)
+    {
+        Create("/damaged").Close();
+        Damage(damage);
+        Array.ForEach([".index", ".snapshot"], suffix => Files.List(suffix).ForEach(_disk.Delete));
+        Flush(Open("/damaged", isClean: true));
+        Assert.Equal(
+            [10],
+            Files
+                .List(".snapshot")
+                .Select(path => int.Parse(Path.GetFileNameWithoutExtension(path), CultureInfo.InvariantCulture))
+                .Except([20])
+        );
+    }
+
     [Fact]
     public void Invalid_producer_snapshot_makes_the_replay_start_earlier()
     {
@@ -409,7 +444,40 @@ public sealed class RebuildTests
         _disk.DeleteDirectory(root);
         _disk.CreateDirectory(root);
         var log = Open(root, isClean: false);
-        for (var offset = 0; offset < Batches; offset++)
+        AppendRange(log, 0, Batches, epoch, omitted, beforeAppend);
+        log.Publish(Batches);
+        Flush(log);
+        _disk.SyncAll();
+        return log;
+    }
+
+    private PartitionLog CrashBeforeFlush(int endOffset)
+    {
+        const int FlushedOffset = 25;
+        _disk.CreateDirectory("/damaged");
+        var log = Open("/damaged", isClean: false);
+        AppendRange(log, 0, FlushedOffset);
+        Flush(log);
+        AppendRange(log, FlushedOffset, endOffset);
+        if (endOffset % 10 == 0)
+        {
+            log.Roll(NowMs);
+        }
+
+        log.Abandon();
+        return Open("/damaged", isClean: false, FlushedOffset);
+    }
+
+    private void AppendRange(
+        PartitionLog log,
+        int from,
+        int end,
+        int epoch = 0,
+        int omitted = -1,
+        Action<PartitionLog, int>? beforeAppend = null
+    )
+    {
+        for (var offset = from; offset < end; offset++)
         {
             beforeAppend?.Invoke(log, offset);
             var batch = _createBatch(offset, epoch);
@@ -419,14 +487,9 @@ public sealed class RebuildTests
                 Append(log, batch);
             }
         }
-
-        log.Publish(Batches);
-        Flush(log);
-        _disk.SyncAll();
-        return log;
     }
 
-    private PartitionLog Open(string root, bool isClean)
+    private PartitionLog Open(string root, bool isClean, long recoveryPoint = Batches)
     {
         var exists = _disk.DirectoryExists($"{root}/t-0");
         var request = new LogOpenRequest
@@ -442,7 +505,7 @@ public sealed class RebuildTests
             },
             NowMs = NowMs,
             IsClean = isClean,
-            RecoveryPoint = exists ? Batches : 0,
+            RecoveryPoint = exists ? recoveryPoint : 0,
             RemovesHoles = true,
             TruncatesAtHole = true,
             IsReplicated = true,
