@@ -17,13 +17,18 @@ internal sealed class ScrubberWorkload()
     )
 {
     private const string RateKey = "barnabas.log.scrub.bytes.per.second";
-    private const long HistoryBytes = 1_000_000_000,
+    private const long HistoryBytes = 2_400_000_000,
         MinHistoryBytes = 200_000_000;
     private const int RecordsPerSecond = 1000,
         DefaultMiBPerSecond = 4;
 
-    // A disabled scrubber checks its rate every five seconds.
-    private const int SwitchSeconds = 6;
+    private const int MaxAttempts = 3;
+
+    // A disabled scrubber checks its rate again after its pause, so a short change of the rate stops it for exactly that time.
+    private const double PauseSeconds = 5,
+        DisabledSeconds = 0.7,
+        SettleSeconds = 1.2,
+        WindowSeconds = 3.5;
 
     private static readonly TopicSet History = CreateTopic("history"),
         Produced = CreateTopic("produced"),
@@ -32,13 +37,10 @@ internal sealed class ScrubberWorkload()
     private static readonly ProduceShape Shape = new(ValueBytes: 1000, RecordsPerBatch: 16, BatchesPerRequest: 4) { IsIdempotent = true };
 
     /// <inheritdoc/>
-    public override int Rounds => 5;
+    public override int Rounds => 61;
 
     /// <inheritdoc/>
-    public override int MinSeconds => Options.DefaultSeconds;
-
-    /// <inheritdoc/>
-    public override string DescribeRound(double seconds) => $"twice {seconds} s";
+    public override string DescribeRound(double seconds) => $"twice {WindowSeconds} s";
 
     /// <inheritdoc/>
     public override void Prepare(Contender contender)
@@ -56,16 +58,13 @@ internal sealed class ScrubberWorkload()
 
         ClusterState.RestoreLeaders(contender.Broker);
         Evict(contender, History);
-        contender.Keep(new Queue<bool>([true, false]));
+        Linux.SyncFileSystem(contender.Broker.Folder);
     }
 
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender)
     {
-        var order = contender.Get<Queue<bool>>();
-        var phases = order.ToDictionary(isOn => isOn, isOn => Measure(contender, isOn));
-        order.Enqueue(order.Dequeue());
-        var (off, on) = (phases[false], phases[true]);
+        var (off, on) = MeasurePair(contender);
         return
         [
             (Metric.ProduceUnscrubbed, off.ProduceMs),
@@ -74,7 +73,7 @@ internal sealed class ScrubberWorkload()
             (Metric.DeliveryUnscrubbed, off.DeliveryMs),
             (Metric.DeliveryScrubbed, on.DeliveryMs),
             (Metric.DeliveryScrubFactor, on.DeliveryMs / off.DeliveryMs),
-            (Metric.ScrubRate, on.MiBPerSecond),
+            (Metric.ScrubRate, on.MiBPerSecond.Min()),
         ];
     }
 
@@ -86,28 +85,54 @@ internal sealed class ScrubberWorkload()
         client.SetConfig(LoadClient.BrokerResource, "", RateKey, isOn ? null : "0");
     }
 
-    private static (double ProduceMs, double DeliveryMs, double MiBPerSecond) Measure(Contender contender, bool isOn)
+    private static (Window Off, Window On) MeasurePair(Contender contender)
     {
-        SetScrubber(contender, isOn);
-        Linux.SyncFileSystem(contender.Broker.Folder);
-        Wait.For(SwitchSeconds);
+        for (var attempt = 1; ; attempt++)
+        {
+            // The random pause keeps the kernel's periodic writeback from always falling into the same window.
+            Wait.For(Random.Shared.NextDouble());
+            SetScrubber(contender, isOn: false);
+            var startNs = Linux.NowNs;
+            Wait.For(DisabledSeconds);
+            SetScrubber(contender, isOn: true);
+            var off = Measure(contender, startNs + (long)(SettleSeconds * 1e9));
+            var on = Measure(contender, startNs + (long)((PauseSeconds + SettleSeconds) * 1e9));
+
+            // The time of a read adds to the scrubber's pause, and the kernel reads ahead, so the rate is not exactly the limit.
+            var (highestOff, lowestOn) = (off.MiBPerSecond.Max(), on.MiBPerSecond.Min());
+            if (contender.IsWarmingUp || (highestOff < 0.1 * DefaultMiBPerSecond && lowestOn > 0.85 * DefaultMiBPerSecond))
+            {
+                return (off, on);
+            }
+
+            if (attempt == MaxAttempts)
+            {
+                throw new InvalidOperationException(
+                    $"a node read {highestOff:F1} MiB/s from the disk while the scrubber was off, and one read {lowestOn:F1} MiB/s while "
+                        + "it was on. Stop other work on the machine, or raise --scale for more old data"
+                );
+            }
+        }
+    }
+
+    private static Window Measure(Contender contender, long startNs)
+    {
+        Linux.SleepUntil(startNs);
 
         // The live records stay in the page cache, so only the scrubber reads from the disk.
-        var (before, startNs, deliveryMs) = (Array.ConvertAll(contender.Nodes, node => node.Process.DiskReadMiB()), Linux.NowNs, 0.0);
+        var (before, beganNs, deliveryMs) = (Array.ConvertAll(contender.Nodes, node => node.Process.DiskReadMiB()), Linux.NowNs, 0.0);
         var produceMs = ProduceProbe.MeasureP99(contender.Port, Produced, RecordsPerSecond, recordsPerRequest: 1, () =>
         {
-            var records = (long)Math.Ceiling(contender.Seconds * RecordsPerSecond);
-            deliveryMs = Loads.GetQuantile(Loads.Stream(contender.Broker, Streamed, 1000, RecordsPerSecond, records).LatenciesMs, 0.99);
+            const long Records = (long)(WindowSeconds * RecordsPerSecond);
+            deliveryMs = Loads.GetQuantile(Loads.Stream(contender.Broker, Streamed, 1000, RecordsPerSecond, Records).LatenciesMs, 0.99);
         });
-        var seconds = (Linux.NowNs - startNs) / 1e9;
-        var rates = contender.Nodes.Zip(before, (node, earlier) => (node.Process.DiskReadMiB() - earlier) / seconds).ToList();
-
-        // The time of a read adds to the scrubber's pause, and the kernel reads ahead, so the rate is not exactly the limit.
-        return contender.IsWarmingUp || (isOn ? rates.Min() > 0.85 * DefaultMiBPerSecond : rates.Max() < 0.1 * DefaultMiBPerSecond)
-            ? (produceMs, deliveryMs, rates.Min())
-            : throw new InvalidOperationException(
-                $"the nodes read {rates.Min():F1} to {rates.Max():F1} MiB/s from the disk while the scrubber was {(isOn ? "on" : "off")}. "
-                    + "Stop other work on the machine, or raise --scale for more old data"
-            );
+        var seconds = (Linux.NowNs - beganNs) / 1e9;
+        return new(
+            produceMs,
+            deliveryMs,
+            [.. contender.Nodes.Zip(before, (node, earlier) => (node.Process.DiskReadMiB() - earlier) / seconds)]
+        );
     }
+
+    private sealed record Window(double ProduceMs, double DeliveryMs, double[] MiBPerSecond);
 }
