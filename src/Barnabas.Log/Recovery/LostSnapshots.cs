@@ -18,7 +18,7 @@ internal sealed class LostSnapshots(Segment[] segments, HashSet<Segment> scanned
     /// <summary>The snapshots, in ascending order.</summary>
     public List<(long Offset, byte[] Bytes)> Rebuilt { get; } = [];
 
-    /// <summary>Keeps the replayed state at the start of a segment, unless it has a file or follows damage.</summary>
+    /// <summary>Keeps the replayed state at the start of a segment, unless it has a file or follows a corrupt or missing range.</summary>
     public void OnSegmentStart(Segment segment, ProducerStates states)
     {
         var index = Array.IndexOf(segments, segment, Math.Max(0, segments.Length - MaxSegments));

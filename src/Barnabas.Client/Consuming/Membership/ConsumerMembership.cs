@@ -294,6 +294,7 @@ internal sealed class ConsumerMembership : GroupMembership
         switch (error)
         {
             case ErrorCode.UnknownMemberId or ErrorCode.FencedMemberEpoch:
+            case ErrorCode.GroupIdNotFound when Generation != JoinEpoch: // The coordinator has lost the group, which a join creates again.
                 LoseAll();
                 Join();
                 break;

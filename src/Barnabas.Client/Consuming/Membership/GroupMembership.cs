@@ -64,8 +64,8 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     public abstract void Leave(Action onLeft);
 
     /// <summary>
-    /// Returns whether this member still has an identity. The generation alone cannot show that, because it starts again in a group that
-    /// the coordinator has lost.
+    /// Returns whether this member still has this ID and generation. The generation alone is not enough, because it starts again in a
+    /// group that the coordinator has lost.
     /// </summary>
     public bool HasIdentity(string memberId, int generation) => MemberId == memberId && Generation == generation;
 

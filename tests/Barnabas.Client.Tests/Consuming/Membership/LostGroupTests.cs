@@ -67,4 +67,36 @@ public sealed class LostGroupTests(BrokersFixture brokers)
         Assert.Equal([1, 1], generations);
         Assert.Equal(2, newMembers);
     }
+
+    [Fact]
+    public async Task Member_of_the_consumer_protocol_joins_again()
+    {
+        var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        WrittenRecords.Write(port, topic, 0, "a");
+        using var proxy = new ProtocolProxy(port);
+        await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{port}" });
+        await using var consumer = new Consumer<string, string>(
+            new()
+            {
+                BootstrapServers = proxy.BootstrapServers,
+                GroupId = topic,
+                GroupProtocol = GroupProtocol.Consumer,
+                EnableAutoCommit = false,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
+        consumer.Subscribe(topic);
+        using var timeout = new CancellationTokenSource(Polling.Limit * 3);
+        await using var records = consumer.ReadAsync(timeout.Token).GetAsyncEnumerator(timeout.Token);
+        Assert.True(await records.MoveNextAsync());
+
+        var forgotten = new TaskCompletionSource();
+        proxy.Intercept = exchange => Assert.True(exchange.Api != ApiKey.ConsumerGroupHeartbeat || forgotten.Task.Wait(Polling.Limit));
+        await admin.Groups.RemoveMembersAsync(topic, (await admin.Groups.DescribeAsync(topic)).Members);
+        await admin.Groups.DeleteAsync(topic);
+        forgotten.SetResult();
+
+        Assert.True(await records.MoveNextAsync());
+        Assert.Equal("a", records.Current.Value);
+    }
 }
