@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 
@@ -7,7 +9,8 @@ namespace Barnabas.Broker.Platform;
 /// <summary>
 /// A thread that runs loops. It waits for sockets, posted tasks and timers, and runs each turn to completion. Any thread may post to its
 /// queue. All other state is owned by the holder of its lock, which is this thread unless it sleeps: another I/O thread that has time
-/// then runs the tasks that it has posted here, because waking a thread costs more than most tasks.
+/// then runs the tasks that it has posted here, because waking a thread costs more than most tasks. For the same reason, a thread with
+/// many small requests and little load hands all its work to its <see cref="Partner"/>, and only watches that thread meanwhile.
 /// </summary>
 public abstract class IoLoop : IDisposable
 {
@@ -16,6 +19,7 @@ public abstract class IoLoop : IDisposable
 
     private const int MaxTasksPerIteration = 256;
     private const int MaxSleepMs = 60_000;
+    private const int MaxRoundsPerIteration = 3;
     private static readonly long MaxSpareTicks = Stopwatch.Frequency / 100;
     private static readonly long SlowTurnTicks = Stopwatch.Frequency * SlowTurnMs / 1000;
 
@@ -29,6 +33,11 @@ public abstract class IoLoop : IDisposable
     private readonly TaskQueue _queue = new();
     private readonly Thread _thread;
     private LoopHost[] _hosts = [];
+
+    // The threads that have handed their work to this one. Copy-on-write.
+    private IoLoop[] _guests = [];
+    private volatile bool _isHandedOver;
+    private long _iterationStartTicks = long.MaxValue;
     private long _sleepUntilUs = long.MinValue;
     private int _awake = 1;
     private bool _stopping;
@@ -52,6 +61,14 @@ public abstract class IoLoop : IDisposable
 
     /// <summary>Whether this thread and others with this flag may run each other's tasks. Set it before <see cref="Start"/>.</summary>
     public bool SharesTasks { get; set; }
+
+    /// <summary>
+    /// The thread to which this one may hand its work, or null. Set it before <see cref="Start"/>, and dispose that thread after this one.
+    /// </summary>
+    public IoLoop? Partner { get; set; }
+
+    /// <summary>Whether <see cref="Partner"/> currently does this thread's work. Thread-safe.</summary>
+    public bool IsHandedOver => _isHandedOver;
 
     /// <summary>Whether the caller is running on this thread.</summary>
     public bool IsCurrent => Thread.CurrentThread == _thread;
@@ -137,8 +154,20 @@ public abstract class IoLoop : IDisposable
     /// <summary>Waits for events, without the lock, until the timeout: -1 waits indefinitely, and 0 only polls.</summary>
     protected abstract void Wait(int timeoutMs);
 
-    /// <summary>Runs the turns for the events that the last wait returned.</summary>
-    protected virtual void RunReady() { }
+    /// <summary>The CPU time that the started thread has used, in microseconds. Thread-safe.</summary>
+    protected virtual long CpuUs => 0;
+
+    /// <summary>Runs the turns for this thread's events among those that the last wait of <paramref name="waiter"/> returned.</summary>
+    protected virtual void RunReady(IoLoop waiter) { }
+
+    /// <summary>Called on the thread before its first iteration.</summary>
+    protected virtual void OnStarted() { }
+
+    /// <summary>
+    /// Makes the waits of a thread return this one's events and signals, or returns false. Moving them back always succeeds.
+    /// Call it with the lock.
+    /// </summary>
+    protected virtual bool TryMoveEventsTo(IoLoop waiter) => false;
 
     /// <summary>Interrupts the current or next wait. Thread-safe.</summary>
     protected abstract void Signal();
@@ -169,34 +198,150 @@ public abstract class IoLoop : IDisposable
     private void RunThread()
     {
         _current = this;
+        OnStarted();
+        var handOver = Partner is null ? null : new HandOverPolicy(SampleLoad);
         var wokenAt = Stopwatch.GetTimestamp();
         while (!Volatile.Read(ref _stopping))
         {
-            var timeoutMs = PrepareToSleep();
+            var timeoutMs = PrepareToSleepWithGuests();
             var sleptAt = Stopwatch.GetTimestamp();
             var busyTicks = sleptAt - wokenAt;
+            Volatile.Write(ref _iterationStartTicks, long.MaxValue);
             Wait(timeoutMs);
             wokenAt = Stopwatch.GetTimestamp();
+            Volatile.Write(ref _iterationStartTicks, wokenAt);
             _spareTicks = Math.Clamp(_spareTicks + (wokenAt - sleptAt) - busyTicks, -MaxSpareTicks, MaxSpareTicks);
-
-            // The thread is marked awake before the first turn, so that tasks posted meanwhile need no signal.
-            Volatile.Write(ref _sleepUntilUs, long.MinValue);
-            Volatile.Write(ref _awake, 1);
-            lock (_running)
+            RunIteration();
+            RunUnwoken();
+            GcTrigger.CollectIfDue();
+            RunQueueDelay.ResetIfDue();
+            if (handOver?.ShouldBegin(ToUs(wokenAt)) == true)
             {
-                RunReady();
-                RunTasks();
+                HandOver(Partner!, handOver);
+                wokenAt = Stopwatch.GetTimestamp();
+            }
+        }
+    }
+
+    private static long ToUs(long ticks) => (long)(ticks * (1e6 / Stopwatch.Frequency));
+
+    private void RunIteration()
+    {
+        MarkAwake();
+
+        // The threads post to each other, and further rounds save the system call of another iteration.
+        var guests = Volatile.Read(ref _guests);
+        for (var (round, mayContinue) = (0, true); mayContinue && round < (guests.Length == 0 ? 1 : MaxRoundsPerIteration); round++)
+        {
+            foreach (var guest in guests)
+            {
+                mayContinue &= guest.RunRound(this, isFirst: round == 0);
             }
 
+            mayContinue &= RunRound(this, isFirst: round == 0);
+        }
+    }
+
+    // Returns false if tasks remain that must wait until the sockets have been polled.
+    private bool RunRound(IoLoop waiter, bool isFirst)
+    {
+        if (!IsRunBy(waiter) || (!isFirst && _queue.IsEmpty))
+        {
+            return true;
+        }
+
+        lock (_running)
+        {
+            if (!IsRunBy(waiter))
+            {
+                return true;
+            }
+
+            if (!isFirst)
+            {
+                return RunTasks();
+            }
+
+            MarkAwake();
+            RunReady(waiter);
+            var isDone = RunTasks();
             foreach (var host in Volatile.Read(ref _hosts))
             {
                 host.TickDue();
             }
 
-            RunUnwoken();
-            GcTrigger.CollectIfDue();
-            RunQueueDelay.ResetIfDue();
+            return isDone;
         }
+    }
+
+    private bool IsRunBy(IoLoop waiter) => waiter == this || _isHandedOver;
+
+    // Tasks that are posted from now on need no signal.
+    private void MarkAwake()
+    {
+        Volatile.Write(ref _sleepUntilUs, long.MinValue);
+        Volatile.Write(ref _awake, 1);
+    }
+
+    private int PrepareToSleepWithGuests()
+    {
+        // The cast orders the indefinite timeout last.
+        var timeoutMs = (uint)PrepareToSleep();
+        foreach (var guest in Volatile.Read(ref _guests))
+        {
+            if (guest._isHandedOver)
+            {
+                lock (guest._running)
+                {
+                    timeoutMs = guest._isHandedOver ? Math.Min(timeoutMs, (uint)guest.PrepareToSleep()) : timeoutMs;
+                }
+            }
+        }
+
+        return (int)timeoutMs;
+    }
+
+    // Returns when this thread has taken its work back.
+    private void HandOver(IoLoop partner, HandOverPolicy policy)
+    {
+        lock (_running)
+        {
+            _isHandedOver = TryMoveEventsTo(partner);
+        }
+
+        if (!_isHandedOver)
+        {
+            return;
+        }
+
+        ImmutableInterlocked.Update(ref partner._guests, guests => [.. guests, this]);
+        partner.Signal();
+        do
+        {
+            Thread.Sleep(HandOverPolicy.CheckIntervalMs);
+        } while (!Volatile.Read(ref _stopping) && !policy.ShouldEnd(ToUs(Stopwatch.GetTimestamp())));
+
+        lock (_running)
+        {
+            _isHandedOver = false;
+            TryMoveEventsTo(this);
+            MarkAwake();
+        }
+
+        ImmutableInterlocked.Update(ref partner._guests, guests => Array.FindAll(guests, guest => guest != this));
+    }
+
+    private ThreadLoad SampleLoad()
+    {
+        var partner = Partner!;
+        var iterationStart = Volatile.Read(ref partner._iterationStartTicks);
+        return new ThreadLoad(
+            CpuUs + partner.CpuUs,
+            BusyUs + partner.BusyUs,
+            Turns,
+            Turns + partner.Turns,
+            ToUs(Math.Max(0, Stopwatch.GetTimestamp() - iterationStart))
+        );
     }
 
     // The list can grow meanwhile, but has each thread only once.
@@ -212,7 +357,7 @@ public abstract class IoLoop : IDisposable
             }
         }
 
-        foreach (var other in _unwoken)
+        foreach (var other in CollectionsMarshal.AsSpan(_unwoken))
         {
             if (!other._queue.IsEmpty)
             {
@@ -223,24 +368,27 @@ public abstract class IoLoop : IDisposable
         _unwoken.Clear();
     }
 
-    private void RunTasks()
+    // Returns false if it has stopped early, so that the sockets are polled.
+    private bool RunTasks()
     {
         if (_queue.IsEmpty)
         {
-            return;
+            return true;
         }
 
         var since = Stopwatch.GetTimestamp();
-        for (var i = 0; i < MaxTasksPerIteration && _queue.Take() is { } task; i++)
+        for (var count = 1; _queue.Take() is { } task; count++)
         {
             task.Run();
             RecordTurn(task.Name, ref since);
-            if (_shouldPoll)
+            if (_shouldPoll || count == MaxTasksPerIteration)
             {
                 _shouldPoll = false;
-                return;
+                return false;
             }
         }
+
+        return true;
     }
 
     /// <summary>

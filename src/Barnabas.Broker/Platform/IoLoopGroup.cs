@@ -165,14 +165,19 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         private const int BackgroundThreads = 3,
             CleaningThreads = 2;
 
+        // The first thread of a group may do the work of the others. It visits each in every iteration.
+        private const int IoGroupThreads = 4;
+
         public SharedThreads(TransportKind kind, int ioThreads, Action<string, long>? onSlowTurn)
         {
             Kind = kind;
             Io = new IoLoop[ioThreads];
             for (var i = 0; i < ioThreads; i++)
             {
-                Io[i] = NewLoop(kind, $"io-{i}");
+                var place = i % IoGroupThreads;
+                Io[i] = NewLoop(kind, $"io-{i}", (byte)place);
                 Io[i].SharesTasks = true;
+                Io[i].Partner = place > 0 && kind == TransportKind.Epoll ? Io[i - place] : null;
             }
 
             Control = NewLoop(kind, "control");
@@ -208,8 +213,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public int Users { get; set; }
 
-        public static IoLoop NewLoop(TransportKind kind, string name) =>
-            kind == TransportKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
+        public static IoLoop NewLoop(TransportKind kind, string name, byte tag = 0) =>
+            kind == TransportKind.Epoll ? new EpollIoLoop(name, tag) : new PortableIoLoop(name);
 
         public void Stop()
         {
@@ -223,7 +228,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             Reading.Dispose();
             Background.Dispose();
             Control.Dispose();
-            foreach (var thread in Io)
+            foreach (var thread in Enumerable.Reverse(Io))
             {
                 thread.Dispose();
             }

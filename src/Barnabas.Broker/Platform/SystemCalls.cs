@@ -88,6 +88,15 @@ internal static unsafe partial class SystemCalls
     [LibraryImport(LibC, EntryPoint = "close", SetLastError = true)]
     public static partial int Close(int descriptor);
 
+    [LibraryImport(LibC, EntryPoint = "pthread_self")]
+    public static partial nuint GetThread();
+
+    [LibraryImport(LibC, EntryPoint = "pthread_getcpuclockid")]
+    public static partial int GetThreadClock(nuint thread, int* clock);
+
+    [LibraryImport(LibC, EntryPoint = "clock_gettime")]
+    public static partial int GetClockTime(int clock, long* secondsAndNanoseconds);
+
     /// <summary>The errno of this thread's last failed call.</summary>
     public static int LastError => Marshal.GetLastPInvokeError();
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.Platform;
@@ -9,10 +10,12 @@ public sealed class SystemClock : IClock
 {
     private readonly TimeProvider _provider;
     private readonly double _usPerTick;
+    private readonly bool _isSystem;
 
     public SystemClock(TimeProvider provider)
     {
         _provider = provider;
+        _isSystem = ReferenceEquals(provider, TimeProvider.System);
         _usPerTick = 1e6 / provider.TimestampFrequency;
     }
 
@@ -20,15 +23,18 @@ public sealed class SystemClock : IClock
     public static SystemClock Instance { get; } = new(TimeProvider.System);
 
     /// <summary>Whether this is the system clock. If it is not, timers must not wait in real time.</summary>
-    public bool IsSystem => ReferenceEquals(_provider, TimeProvider.System);
+    public bool IsSystem => _isSystem;
 
     public TimeProvider Provider => _provider;
 
     /// <inheritdoc/>
-    public long WallMs => _provider.GetUtcNow().ToUnixTimeMilliseconds();
+    public long WallMs =>
+        _isSystem
+            ? (DateTime.UtcNow.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMillisecond
+            : _provider.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <inheritdoc/>
-    public long MonotonicUs => (long)(_provider.GetTimestamp() * _usPerTick);
+    public long MonotonicUs => (long)((_isSystem ? Stopwatch.GetTimestamp() : _provider.GetTimestamp()) * _usPerTick);
 
     /// <inheritdoc/>
     public long TakeCoreWaitUs() => IsSystem ? RunQueueDelay.TakeUs() : 0;

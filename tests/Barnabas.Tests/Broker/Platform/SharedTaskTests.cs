@@ -123,7 +123,7 @@ public sealed class SharedTaskTests : IDisposable
             _awakeThread = Thread.CurrentThread;
         }
 
-        protected override void RunReady() { }
+        protected override void RunReady(IoLoop waiter) { }
 
         protected override void Signal() => _signals.Release();
 
