@@ -62,6 +62,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     public Uuid ReadUuid() => Uuid.Read(ReadSpan(16));
 
     /// <summary>Reads an unsigned LEB128 integer of at most five bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint ReadUVarInt()
     {
         var first = ReadUInt8();
@@ -111,6 +112,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         }
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private uint ReadRestOfUVarInt(uint value)
     {
         for (var shift = 7; shift < 35; shift += 7)

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Barnabas.Base.Bytes;
@@ -82,21 +84,21 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         return _buffer.AsSpan(position, length);
     }
 
-    public void WriteUInt8(byte value) => Take(1)[0] = value;
+    public void WriteUInt8(byte value) => WriteRaw(value);
 
-    public void WriteInt8(sbyte value) => Take(1)[0] = (byte)value;
+    public void WriteInt8(sbyte value) => WriteRaw((byte)value);
 
-    public void WriteBool(bool value) => Take(1)[0] = value ? (byte)1 : (byte)0;
+    public void WriteBool(bool value) => WriteRaw(value ? (byte)1 : (byte)0);
 
-    public void WriteInt16(short value) => BinaryPrimitives.WriteInt16BigEndian(Take(2), value);
+    public void WriteInt16(short value) => WriteUInt16((ushort)value);
 
-    public void WriteUInt16(ushort value) => BinaryPrimitives.WriteUInt16BigEndian(Take(2), value);
+    public void WriteUInt16(ushort value) => WriteRaw(BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
-    public void WriteInt32(int value) => BinaryPrimitives.WriteInt32BigEndian(Take(4), value);
+    public void WriteInt32(int value) => WriteUInt32((uint)value);
 
-    public void WriteUInt32(uint value) => BinaryPrimitives.WriteUInt32BigEndian(Take(4), value);
+    public void WriteUInt32(uint value) => WriteRaw(BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
-    public void WriteInt64(long value) => BinaryPrimitives.WriteInt64BigEndian(Take(8), value);
+    public void WriteInt64(long value) => WriteRaw(BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
     public void WriteFloat64(double value) => BinaryPrimitives.WriteDoubleBigEndian(Take(8), value);
 
@@ -180,6 +182,28 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         }
     }
 
+    // Inlining would repeat this in every generated message.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void WriteRaw<T>(T value)
+        where T : unmanaged
+    {
+        var (buffer, position) = (_buffer, Length);
+        if (buffer.Length - position < Unsafe.SizeOf<T>())
+        {
+            GrowAndWrite(value);
+            return;
+        }
+
+        Unsafe.WriteUnaligned(ref buffer[position], value);
+        Length = position + Unsafe.SizeOf<T>();
+    }
+
+    // A separate method lets the usual case run without a stack frame.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void GrowAndWrite<T>(T value)
+        where T : unmanaged => MemoryMarshal.Write(Take(Unsafe.SizeOf<T>()), value);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private void Grow(int additionalBytes)
     {
         var size = Math.Max(

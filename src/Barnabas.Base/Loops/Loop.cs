@@ -221,6 +221,10 @@ public sealed class Loop
     private void Turn(LoopTask? first)
     {
         _holderThread = Environment.CurrentManagedThreadId;
+
+        // The first task is taken before the clock is read, so that one reading serves it and the timers.
+        var tasks = first is null ? 1 : 0;
+        first ??= _queue.Take();
         ReadClock();
         Timers.Advance(NowUs);
         if (first is not null)
@@ -228,7 +232,7 @@ public sealed class Loop
             Run(first);
         }
 
-        for (var i = 0; i < _maxTasksPerTurn && _queue.Take() is { } task; i++)
+        for (; tasks < _maxTasksPerTurn && _queue.Take() is { } task; tasks++)
         {
             // The task may have been posted long after the turn started. With a stale time, its timers would fire early.
             ReadClock();

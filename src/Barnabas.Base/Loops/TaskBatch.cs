@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Barnabas.Base.Loops;
 
 /// <summary>
@@ -21,7 +23,7 @@ public sealed class TaskBatch
     /// <summary>Runs or schedules a turn of each loop that has queued tasks.</summary>
     public void Run()
     {
-        foreach (var loop in _loops)
+        foreach (var loop in CollectionsMarshal.AsSpan(_loops))
         {
             loop.RunQueued();
         }

@@ -33,7 +33,7 @@ public sealed class TaskQueue
     /// <summary>Removes and returns the oldest task, or null. Consumer only.</summary>
     public LoopTask? Take()
     {
-        if (_ready is null)
+        if (_ready is null && Volatile.Read(ref _posted) is not null)
         {
             // The posted list is in reverse order.
             var node = Interlocked.Exchange(ref _posted, null);
