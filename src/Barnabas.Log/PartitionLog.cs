@@ -378,7 +378,8 @@ public sealed class PartitionLog
     /// Writes the staged batches, with one call per segment, and returns the number of bytes written. The callers may reuse their buffers
     /// afterwards. If the write fails, the log fails, and no view will include the staged batches.
     /// </summary>
-    public int WriteStaged()
+    /// <param name="tail">The owner's cache if readers wait for the batches, and otherwise null. It is the same for every call.</param>
+    public int WriteStaged(TailCache? tail = null)
     {
         if (!_writer.HasStaged)
         {
@@ -388,7 +389,7 @@ public sealed class PartitionLog
         Check.That(!_hasFailedWrite);
         _hasFailedWrite = true; // Remains set if the write throws.
         _journal.OnWritten(_writtenEnd, isDurableEntry: false);
-        var bytes = _writer.WriteStaged(Config);
+        var bytes = _writer.WriteStaged(Config, tail);
         _hasFailedWrite = false;
         _writtenEnd = _logEnd;
         return bytes;

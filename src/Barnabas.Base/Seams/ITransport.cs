@@ -160,4 +160,7 @@ public interface IFileLease
 
     /// <summary>Removes a reference.</summary>
     void Release();
+
+    /// <summary>Fills the buffer without reading the file, if the bytes at this position were written a moment ago.</summary>
+    bool TryReadRecent(Span<byte> buffer, long position) => false;
 }

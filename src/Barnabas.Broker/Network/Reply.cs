@@ -221,6 +221,11 @@ internal sealed class Reply
 
     private static bool TryRead(in ReplySlice slice, Span<byte> buffer, long position)
     {
+        if (slice.Lease?.TryReadRecent(buffer, position) == true)
+        {
+            return true;
+        }
+
         try
         {
             CorruptLogException.ThrowIfShort(slice.File, position + slice.File.Read(buffer, position), position + buffer.Length);

@@ -6,10 +6,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>One request to a peer, and the handling of its response. Owned by the connection's loop; used once.</summary>
-internal abstract class PeerCall(IMessage request)
+/// <summary>One request to a peer, and the handling of its response. Owned by the connection's loop, which may send it again
+/// once it has completed.</summary>
+internal abstract class PeerCall(ApiKey key)
 {
-    public ApiKey Key { get; } = (ApiKey)request.Schema.Key!;
+    public ApiKey Key => key;
 
     /// <summary>The highest version to use. By default, the highest that both sides support.</summary>
     public short MaxVersion { get; init; } = short.MaxValue;
@@ -28,7 +29,8 @@ internal abstract class PeerCall(IMessage request)
     /// <summary>The timer for the call's timeout.</summary>
     internal LoopTimer? Timer { get; set; }
 
-    internal void Write(ByteWriter writer, string clientId) => FrameCodec.WriteRequest(writer, request, Version, CorrelationId, clientId);
+    /// <summary>Writes the request's body in <see cref="Version"/>.</summary>
+    internal abstract void WriteBody(ByteWriter writer);
 
     /// <summary>Handles the response. Retain the frame's lease to use its bytes after this call.</summary>
     /// <exception cref="MalformedException">The response is invalid.</exception>
@@ -42,9 +44,11 @@ internal abstract class PeerCall(IMessage request)
 /// <param name="request">The request to send.</param>
 /// <param name="done">Runs once on the connection's loop, never from within <see cref="PeerConnection.Send"/>, with the response or with
 /// null and the failure.</param>
-internal sealed class PeerCall<TResponse>(IMessage request, Action<TResponse?, PeerFailure> done) : PeerCall(request)
+internal sealed class PeerCall<TResponse>(IMessage request, Action<TResponse?, PeerFailure> done) : PeerCall((ApiKey)request.Schema.Key!)
     where TResponse : class, IMessage<TResponse>
 {
+    internal override void WriteBody(ByteWriter writer) => request.Write(writer, Version);
+
     internal override void OnResponse(in Frame frame) =>
         done(FrameCodec.DecodeResponse<TResponse>(frame.Lease.Span.Slice(frame.Offset, frame.Length), Version, out _), PeerFailure.None);
 

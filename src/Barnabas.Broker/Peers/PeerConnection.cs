@@ -113,7 +113,7 @@ internal sealed class PeerConnection : ITransportEvents
             return;
         }
 
-        call.Timer = new LoopTimer(_shared.Loop, () => TimeOut(call));
+        call.Timer ??= CreateTimer(call);
         call.Timer.Set(timeoutMs);
         if (_state == ConnectionState.Open && !_isRenewing)
         {
@@ -355,7 +355,8 @@ internal sealed class PeerConnection : ITransportEvents
         _sent.Enqueue(call);
         var start = _out.Length;
         _out.WriteInt32(0);
-        call.Write(_out, _shared.ClientId);
+        FrameCodec.WriteRequestHeader(_out, call.Key, call.Version, call.CorrelationId, _shared.ClientId);
+        call.WriteBody(_out);
         _shared.Traffic?.OnRequest(_out.Length - start);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(_out.At(start, sizeof(int)), _out.Length - start - sizeof(int));
     }
@@ -441,6 +442,8 @@ internal sealed class PeerConnection : ITransportEvents
             BeginRenewal();
         }
     }
+
+    private LoopTimer CreateTimer(PeerCall call) => new(_shared.Loop, () => TimeOut(call));
 
     private void TimeOut(PeerCall call)
     {

@@ -11,6 +11,8 @@ internal sealed class ParkedDeletions(Replica replica)
 {
     private readonly List<ParkedDeletion> _parked = [];
 
+    public bool IsEmpty => _parked.Count == 0;
+
     // Below min.insync.replicas, a replica that is offline now may be the next leader.
     private bool IsDurable => replica.Flushes.IsLogStartStored && (replica.State.HasMinIsr || !replica.State.Config.NeedsDurableLogStart);
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
@@ -8,6 +9,7 @@ using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Log;
+using Barnabas.Log.Segments;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -19,6 +21,7 @@ public sealed class PartitionShard
 {
     private readonly List<Replica> _touched = [];
     private readonly List<FollowTask> _followTasks = [];
+    private TailCache? _tail;
     private AppendTask? _firstEnding;
     private AppendTask? _lastEnding;
 
@@ -68,6 +71,17 @@ public sealed class PartitionShard
         {
             replica.IsInTurn = true;
             _touched.Add(replica);
+        }
+    }
+
+    /// <summary>Writes a log's staged batches, and caches them if a fetch session awaits them.</summary>
+    /// <exception cref="IOException">The disk failed or is full.</exception>
+    internal void Write(PartitionLog log, bool isAwaited)
+    {
+        if (log.HasStaged)
+        {
+            var startUs = Loop.MeasureUs();
+            Health.RecordWrite(log.WriteStaged(isAwaited ? _tail ??= new() : null), startUs, Loop);
         }
     }
 
@@ -204,7 +218,7 @@ public sealed class PartitionShard
 
         _touched.Clear();
         Journal?.EndTurn();
-        foreach (var task in _followTasks)
+        foreach (var task in CollectionsMarshal.AsSpan(_followTasks))
         {
             task.Complete();
         }

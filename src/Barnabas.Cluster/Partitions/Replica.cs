@@ -566,7 +566,7 @@ public sealed class Replica
         var before = _publishedView;
         try
         {
-            Shard.Health.Write(_log, Shard.Loop);
+            Shard.Write(_log, isAwaited: Watches.IsAnyArmed);
             _writtenEnd = _log.LogEndOffset;
             _log.ApplyProducerReset(Shard.Loop.NowWallMs);
             var highWatermark = NextHighWatermark();
@@ -810,6 +810,15 @@ public sealed class Replica
         }
     }
 
+    /// <summary>Touches the replica if anything depends on a follower's new position. The faster follower commits nothing.</summary>
+    internal void OnFollowerFetched()
+    {
+        if (_leader.IsHandingOver || !_deletions.IsEmpty || NextHighWatermark() != _highWatermark)
+        {
+            Touch();
+        }
+    }
+
     /// <summary>Writes and publishes what this turn has staged. Call before any other change to the log.</summary>
     internal void PublishStaged()
     {
@@ -828,15 +837,17 @@ public sealed class Replica
     private void NotifyReaders(LogView before, LogView view)
     {
         var hasNewEnd = view.LogEndOffset != before.LogEndOffset;
-        if (
-            view.HighWatermark != before.HighWatermark
-            || view.LastStableOffset != before.LastStableOffset
-            || view.LogStartOffset != before.LogStartOffset
-        )
+        var hasNewStart = view.LogStartOffset != before.LogStartOffset;
+        var hasCommitted = view.HighWatermark != before.HighWatermark || view.LastStableOffset != before.LastStableOffset;
+        if (hasNewStart || (hasCommitted && hasNewEnd))
         {
             // A follower can wait for remote records, and must learn that they are deleted.
-            var hasDeletedRemote = view.LogStartOffset != before.LogStartOffset && before.HasRemotePrefix;
-            Watches.Notify(concernsConsumers: true, wakesFollowers: hasNewEnd || hasDeletedRemote);
+            Watches.Notify(concernsConsumers: true, wakesFollowers: hasNewEnd || before.HasRemotePrefix);
+            Waiters.WakeAll();
+        }
+        else if (hasCommitted)
+        {
+            Watches.NotifyConsumers();
             Waiters.WakeAll();
         }
         else if (hasNewEnd)

@@ -107,7 +107,12 @@ public sealed class LeaderEpochs
             return new EpochEntry(epoch, logEndOffset);
         }
 
-        var higher = Array.FindIndex(_entries, e => e.Epoch > epoch);
+        var higher = 0;
+        while (_entries[higher].Epoch <= epoch)
+        {
+            higher++;
+        }
+
         return new EpochEntry(higher == 0 ? epoch : _entries[higher - 1].Epoch, _entries[higher].StartOffset);
     }
 
@@ -132,7 +137,12 @@ public sealed class LeaderEpochs
     /// <summary>Returns the epoch in which an offset was written, or -1.</summary>
     public int GetEpochAt(long offset)
     {
-        var index = Array.FindLastIndex(_entries, e => e.StartOffset <= offset);
+        var index = _entries.Length - 1;
+        while (index >= 0 && _entries[index].StartOffset > offset)
+        {
+            index--;
+        }
+
         return index < 0 ? UndefinedEpoch : _entries[index].Epoch;
     }
 

@@ -11,6 +11,8 @@ namespace Barnabas.Log.Segments;
 public sealed class SegmentLease(IDiskFile data) : IFileLease
 {
     private JournaledFile? _journaled;
+    private TailCache? _tail;
+    private long _tailAddress = TailCache.None;
     private int _references = 1;
     private int _coldReadEnd;
     private long _coldReadUs;
@@ -31,6 +33,23 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
     /// Returns the source of the bytes below a position: the file itself if it has them all, so that sendfile can send them.
     /// </summary>
     internal IDiskFile GetData(int end) => Journaled is { } journaled && end > journaled.FileEnd ? journaled : data;
+
+    /// <inheritdoc/>
+    public bool TryReadRecent(Span<byte> buffer, long position)
+    {
+        var address = Volatile.Read(ref _tailAddress);
+        return address != TailCache.None && _tail!.TryRead(address, buffer, position);
+    }
+
+    /// <summary>Keeps a copy of bytes that were just written. A file only ever uses one cache. Only the log's owner calls it.</summary>
+    internal void CacheWrite(TailCache cache, int position, int length, ReadOnlySpan<BytePiece> pieces)
+    {
+        Check.That((_tail ??= cache) == cache);
+        Volatile.Write(ref _tailAddress, cache.Add(_tailAddress, position, length, pieces));
+    }
+
+    /// <summary>Forgets the cached writes, because their positions will be written again. Only the log's owner calls it.</summary>
+    internal void ForgetWrites() => Volatile.Write(ref _tailAddress, TailCache.None);
 
     /// <summary>Adds a reference. Returns false if the file is already closed.</summary>
     public bool TryRetain()

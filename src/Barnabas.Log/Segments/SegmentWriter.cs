@@ -90,7 +90,7 @@ internal sealed class SegmentWriter
     /// <summary>
     /// Writes the staged batches and returns their size. After an <see cref="IOException"/>, none of them counts as written.
     /// </summary>
-    internal int WriteStaged(LogConfig config)
+    internal int WriteStaged(LogConfig config, TailCache? tail)
     {
         var bytes = 0;
         try
@@ -98,7 +98,7 @@ internal sealed class SegmentWriter
             for (var from = 0; from < _staged.Count; )
             {
                 var end = _staged.FindGroupEnd(from);
-                bytes += WriteGroup(from, end, config);
+                bytes += WriteGroup(from, end, config, tail);
                 from = end;
             }
 
@@ -221,15 +221,23 @@ internal sealed class SegmentWriter
         _isClosed = true;
     }
 
-    private int WriteGroup(int from, int end, LogConfig config)
+    private int WriteGroup(int from, int end, LogConfig config, TailCache? tail)
     {
         if (_staged.Batches[from].RollsBefore)
         {
             RollTo(_staged.Batches[from].Offsets.Base, _staged.RollSnapshots.Dequeue(), config);
         }
 
-        Active.Data.Write(_staged.Pieces(from, end), Active.SizeBytes);
-        return AddToActive(from, end, config);
+        var position = Active.SizeBytes;
+        var pieces = _staged.Pieces(from, end);
+        Active.Data.Write(pieces, position);
+        var bytes = AddToActive(from, end, config);
+        if (tail is not null && bytes <= TailCache.MaxWriteBytes)
+        {
+            Active.Lease.CacheWrite(tail, position, bytes, pieces);
+        }
+
+        return bytes;
     }
 
     private int AddToActive(int from, int end, LogConfig config)

@@ -53,6 +53,7 @@ internal static class Truncation
         FaultPoint.Here("truncate.before-directory-sync");
         disk.SyncDirectory(segment.Directory);
         FaultPoint.Here("truncate.before-cut");
+        segment.Lease.ForgetWrites();
         segment.Data.Truncate(position);
         segment.TruncatedTo = (position, logEnd);
         FaultPoint.Here("truncate.before-sync");

@@ -21,6 +21,9 @@ public sealed class OutgoingFetchSession
     /// <summary>Whether the next request lists only changes. Otherwise, it must list all partitions.</summary>
     public bool IsIncremental => _epoch > 0;
 
+    /// <summary>The session ID and epoch of the next request, for a fetcher that encodes it without <see cref="Complete"/>.</summary>
+    public (int Id, int Epoch) Next => (_id, _epoch);
+
     /// <summary>Returns whether an error means that the broker has lost the session, so that a full fetch can succeed.</summary>
     public static bool IsSessionLost(ErrorCode error) => error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch;
 

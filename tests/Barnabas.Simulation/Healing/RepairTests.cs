@@ -267,6 +267,9 @@ public sealed class RepairTests
         cluster[3].Stop(isClean: true);
         cluster[3].Disk.DeleteDirectory("/sim/data/t-0");
         cluster.GetFiles(1).Flip(40);
+
+        // The leader would otherwise send its intact copy of the latest writes.
+        Array.ForEach(cluster.GetReplica(1)!.View.Segments, segment => segment.Lease.ForgetWrites());
         cluster.World.OpenAll();
         cluster.AssertRepaired(original);
         Assert.True(cluster.HasWarned(3, "broker 1 has sent a corrupt batch"));

@@ -29,8 +29,8 @@ internal static class ReaderState
         PrivateField<ReplicaFetcher, Dictionary<(Uuid, int), FollowedPartition>>.Get(fetcher).Values;
 
     /// <summary>Returns the partitions that the fetcher's next request will consider.</summary>
-    public static List<FollowedPartition> GetQueue(ReplicaFetcher fetcher) =>
-        PrivateField<ReplicaFetcher, List<FollowedPartition>>.Get(fetcher);
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_updated")]
+    public static extern ref List<FollowedPartition> GetQueue(ReplicaFetcher fetcher);
 
     /// <summary>Returns whether the owner of a watch has a report that it has not taken yet.</summary>
     public static bool HasReport<TOwner>(TOwner owner) =>

@@ -53,7 +53,8 @@ internal sealed class FetchHandler(
         sessions,
         background,
         traffic,
-        onFollowerCaughtUp
+        onFollowerCaughtUp,
+        selectsPreferredReplica
     ));
 
     /// <inheritdoc/>

@@ -28,6 +28,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     private readonly List<FetchPartition> _sessionlessPartitions = [];
     private readonly ColdReadTask _coldReadTask;
     private readonly FollowerFetch _followerFetch;
+    private readonly bool _followersServeConsumers;
     private Request _request = null!;
     private FetchSession? _session;
     private int _sessionlessCount;
@@ -41,9 +42,11 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         FetchSessionCache sessions,
         BackgroundReader background,
         BrokerTraffic? traffic,
-        Action<Replica> onFollowerCaughtUp
+        Action<Replica> onFollowerCaughtUp,
+        bool followersServeConsumers
     )
     {
+        _followersServeConsumers = followersServeConsumers;
         _sessions = sessions;
         _traffic = traffic;
         _pool = pool;
@@ -172,13 +175,9 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             }
         }
 
-        if (_followerFetch.IsEmpty)
+        if (_followerFetch.TryApply())
         {
             Serve();
-        }
-        else
-        {
-            _followerFetch.Apply();
         }
     }
 
@@ -270,6 +269,13 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
 
         if (_session is not null)
         {
+            if (_reads.IsFromReplica)
+            {
+                // Consumers of a follower wait for its high watermark, and a response after the full wait may be the last for long.
+                var isUrgent = _followersServeConsumers || !MayWait || (_parked && IsTimedOut);
+                _reads.DefersHighWatermarks = !_session.Uncommitted.TryPoll(_session, _request.Loop.NowUs, isUrgent);
+            }
+
             _session.TakeActive(_reads);
             _reads.SortByRank();
         }

@@ -38,6 +38,9 @@ internal sealed class FetchPartitionReads
     /// <summary>Whether the response includes every partition, instead of only those that changed.</summary>
     public bool IncludesAllPartitions { get; set; } = true;
 
+    /// <summary>Whether the response omits a partition of which only the high watermark has changed.</summary>
+    public bool DefersHighWatermarks { get; set; }
+
     public ref readonly FetchContext Context => ref _context;
 
     /// <summary>Whether the isolation level is read_committed, which requires the list of aborted transactions.</summary>
@@ -60,6 +63,7 @@ internal sealed class FetchPartitionReads
         _maxBytes = maxBytes;
         _context = context;
         IncludesAllPartitions = true;
+        DefersHighWatermarks = false;
         _throttle = null;
     }
 
@@ -108,11 +112,12 @@ internal sealed class FetchPartitionReads
 
     /// <summary>
     /// Returns whether a partition has no position to apply, and an incremental response would omit it even without limits and throttles.
+    /// An idle partition of a follower can have a new high watermark.
     /// </summary>
     public bool IsIdle(FetchPartition partition) =>
         partition.Replica?.View is { } view
         && partition.WaitOffset >= view.GetOffset(_context.Limit)
-        && view.HighWatermark == partition.SentHighWatermark
+        && (IsFromReplica || view.HighWatermark == partition.SentHighWatermark)
         && view.LogStartOffset == partition.SentLogStartOffset
         && Validate(partition, view) is (ErrorCode.None, null)
         && (!IsFromReplica || partition.FollowerState!.IsRecorded(_context.Follower))
@@ -486,11 +491,11 @@ internal sealed class FetchPartitionReads
     private bool IsThrottled(FetchPartition partition) =>
         _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _context.Follower.Id, _loop.NowUs) > 0;
 
-    private static bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
+    private bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
         read.Error != ErrorCode.None
         || read.RecordBytes > 0
         || read.Diverging is not null
         || read.PreferredReadReplica is not null
-        || read.View!.HighWatermark != partition.SentHighWatermark
-        || read.View.LogStartOffset != partition.SentLogStartOffset;
+        || read.View!.LogStartOffset != partition.SentLogStartOffset
+        || (!DefersHighWatermarks && read.View.HighWatermark != partition.SentHighWatermark);
 }

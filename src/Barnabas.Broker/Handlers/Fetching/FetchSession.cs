@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Barnabas.Base;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Budgets;
@@ -57,6 +58,9 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// <summary>The reports of the partitions' watches.</summary>
     public ReplicaChanges Changes { get; } = new();
 
+    /// <summary>The partitions whose high watermarks a follower awaits.</summary>
+    public UncommittedPartitions Uncommitted => field ??= new();
+
     /// <summary>Acquires exclusive use of the session. Returns false if another fetch holds it, or if it is closed.</summary>
     public bool TryEnter() => Interlocked.CompareExchange(ref _state, Entered, 0) == 0;
 
@@ -114,7 +118,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     {
         if (_index.Remove(Key.From(topicId, name, partition), out var entry))
         {
-            entry.IsActive = false;
+            entry.IsActive = entry.IsUncommitted = false;
             entry.CancelWatch();
             _sizeBytes -= Measure(entry.TopicName);
         }
@@ -138,6 +142,16 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         }
     }
 
+    /// <summary>Makes the current or next fetch visit a partition.</summary>
+    public void Activate(FetchPartition partition)
+    {
+        if (!partition.IsActive)
+        {
+            partition.IsActive = true;
+            _active.Add(partition);
+        }
+    }
+
     /// <summary>Adds the active and the changed partitions to a fetch, unless it has them already.</summary>
     public void TakeActive(FetchPartitionReads reads)
     {
@@ -146,7 +160,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
             Activate(changed);
         }
 
-        foreach (var partition in _active)
+        foreach (var partition in CollectionsMarshal.AsSpan(_active))
         {
             if (partition.IsActive)
             {
@@ -179,6 +193,10 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
             {
                 _active.Add(partition);
             }
+            else if (reads.IsFromReplica && partition.SentHighWatermark != partition.Replica!.View.LogEndOffset)
+            {
+                Uncommitted.Add(partition);
+            }
         }
     }
 
@@ -208,15 +226,6 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
 
     // The name is stored both as UTF-8 and as a string.
     private static long Measure(ReadOnlySpan<byte> name) => PartitionBytes + (3L * name.Length);
-
-    private void Activate(FetchPartition partition)
-    {
-        if (!partition.IsActive)
-        {
-            partition.IsActive = true;
-            _active.Add(partition);
-        }
-    }
 
     private void Release()
     {

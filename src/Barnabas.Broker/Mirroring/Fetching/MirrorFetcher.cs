@@ -168,9 +168,11 @@ internal sealed class MirrorFetcher
 
     private void RetryAll(string reason) => _requests.Partitions.ToList().ForEach(partition => partition.Retry(reason));
 
-    private sealed class FetchCall(MirrorFetcher fetcher, FetchRequest request) : PeerCall(request)
+    private sealed class FetchCall(MirrorFetcher fetcher, FetchRequest request) : PeerCall(ApiKey.Fetch)
     {
         private readonly bool _isInSession = request.SessionEpoch != OutgoingFetchSession.NoSessionEpoch;
+
+        internal override void WriteBody(ByteWriter writer) => request.Write(writer, Version);
 
         internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version, _isInSession);
 

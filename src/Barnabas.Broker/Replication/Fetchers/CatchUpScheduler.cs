@@ -72,6 +72,12 @@ internal sealed class CatchUpScheduler(ReplicationConfig config, Action<Followed
     /// </summary>
     public void Release(FollowedPartition followed)
     {
+        // Partitions wait only while others are active.
+        if (_active.Count == 0)
+        {
+            return;
+        }
+
         _waiting.Remove(followed);
         if (_active.Remove(followed) && _waiting is [var next, ..])
         {

@@ -9,16 +9,16 @@ namespace Barnabas.Broker.Replication.Fetchers;
 internal sealed class FollowedPartition
 {
     /// <summary>
-    /// Creates the fetch state for one leader epoch. <paramref name="applied"/> runs on the fetcher's loop after a response is applied.
+    /// Creates the fetch state for one leader epoch. <paramref name="onTaskDone"/> runs on the shard after each run of <see cref="Task"/>.
     /// </summary>
-    public FollowedPartition(Replica replica, int leaderEpoch, Loop loop, Action<FollowedPartition> applied)
+    public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> onTaskDone)
     {
         var suspensions = replica.Suspensions;
         Suspensions = replica.Failure is null ? suspensions : -1;
         Replica = replica;
         LeaderEpoch = leaderEpoch;
-        var appliedTask = new ActionTask(() => applied(this));
-        Task = new FollowTask(replica, _ => loop.Post(appliedTask));
+        Key = (replica.TopicId, replica.Partition.Partition);
+        Task = new FollowTask(replica, _ => onTaskDone(this));
     }
 
     public Replica Replica { get; }
@@ -27,14 +27,14 @@ internal sealed class FollowedPartition
     public int Suspensions { get; }
 
     /// <summary>The partition's key in fetch requests.</summary>
-    public (Uuid TopicId, int Partition) Key => (Replica.TopicId, Replica.Partition.Partition);
+    public (Uuid TopicId, int Partition) Key { get; }
 
     public int LeaderEpoch { get; }
 
     /// <summary>Applies fetch responses to the log, one at a time.</summary>
     public FollowTask Task { get; }
 
-    /// <summary>Whether the task is reading from the response buffer, which must not be released yet.</summary>
+    /// <summary>Whether the task is reading from the response buffer, which must not be released yet. The shard reads it.</summary>
     public bool HoldsResponse { get; set; }
 
     /// <summary>The position that was last sent to the leader.</summary>

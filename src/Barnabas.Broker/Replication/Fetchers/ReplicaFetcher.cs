@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
@@ -76,7 +77,13 @@ internal sealed class ReplicaFetcher
     private readonly LoopTimer _retryTimer,
         _idleTimer;
     private readonly CatchUpScheduler _catchUp;
+    private readonly FollowerFetchRequest _request;
+
+    // The partitions whose tasks read from the response buffer. Their shards count down, and the last one posts the task.
+    private readonly List<FollowedPartition> _appending = [];
+    private readonly ActionTask _endAppends;
     private PeerConnection? _connection;
+    private FetchCall? _call;
     private BufferLease? _responseBuffer;
     private int _pendingAppends;
     private long _sentUs;
@@ -95,6 +102,8 @@ internal sealed class ReplicaFetcher
         _leaderId = leaderId;
         _dependencies = dependencies;
         _shared = shared;
+        _request = new FollowerFetchRequest(dependencies.NodeId, dependencies.Config);
+        _endAppends = new ActionTask(EndAppends);
         _catchUp = new CatchUpScheduler(dependencies.Config, followed =>
         {
             Continue(followed);
@@ -146,7 +155,7 @@ internal sealed class ReplicaFetcher
             Unfollow(before.Replica);
         }
 
-        var followed = new FollowedPartition(replica, leaderEpoch, _shared.Loop, OnApplied);
+        var followed = new FollowedPartition(replica, leaderEpoch, OnTaskDone);
         _partitions.Add(followed.Key, followed);
         _updated.Add(followed);
         InterruptFetch();
@@ -227,12 +236,14 @@ internal sealed class ReplicaFetcher
 
             _connection?.Close();
             _connection = new PeerConnection(_shared, address);
+            _call = new FetchCall(this) { MinVersion = FollowerFetchRequest.MinVersion, MaxVersion = FollowerFetchRequest.MaxVersion };
             EndSession();
         }
 
         _sentUs = _shared.Loop.NowUs;
         _mayInterrupt = true;
-        _connection.Send(new FetchCall(this, BuildRequest()), _dependencies.Config.SocketTimeoutMs);
+        BuildRequest();
+        _connection.Send(_call!, _dependencies.Config.SocketTimeoutMs);
     }
 
     private bool AreAllBusy()
@@ -248,7 +259,7 @@ internal sealed class ReplicaFetcher
         return true;
     }
 
-    private FetchRequest BuildRequest()
+    private void BuildRequest()
     {
         if (!_session.IsIncremental)
         {
@@ -259,13 +270,8 @@ internal sealed class ReplicaFetcher
             _updated.ForEach(followed => followed.IsInSession = false);
         }
 
-        var request = new FetchRequest
-        {
-            ReplicaState = { ReplicaId = _dependencies.NodeId, ReplicaEpoch = _dependencies.BrokerEpoch() },
-            MaxWaitMs = GetMaxWaitMs(),
-            MinBytes = _dependencies.Config.MinFetchBytes,
-            MaxBytes = _dependencies.Config.MaxResponseBytes,
-        };
+        _request.Clear();
+        (_request.BrokerEpoch, _request.MaxWaitMs, _request.Session) = (_dependencies.BrokerEpoch(), GetMaxWaitMs(), _session.Next);
         var postponed = 0;
         for (var i = 0; i < _updated.Count; i++)
         {
@@ -281,23 +287,21 @@ internal sealed class ReplicaFetcher
             if (_forgotten.Count > 0 && _forgotten.Contains(followed.Key))
             {
                 _updated[postponed++] = followed;
-                request.MaxWaitMs = 0;
+                _request.MaxWaitMs = 0;
             }
             else
             {
-                AddIfChanged(request, followed);
+                AddIfChanged(followed);
             }
         }
 
         foreach (var (topicId, partition) in _forgotten)
         {
-            _session.Forget(request, topicId, partition);
+            _request.Forget(topicId, partition);
         }
 
-        _session.Complete(request);
         _updated.RemoveRange(postponed, _updated.Count - postponed);
         _forgotten.Clear();
-        return request;
     }
 
     // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
@@ -316,7 +320,7 @@ internal sealed class ReplicaFetcher
         return _dependencies.Config.MaxFetchWaitMs;
     }
 
-    private void AddIfChanged(FetchRequest request, FollowedPartition followed)
+    private void AddIfChanged(FollowedPartition followed)
     {
         var position = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
         if (followed.IsInSession && position == followed.Requested)
@@ -326,16 +330,7 @@ internal sealed class ReplicaFetcher
 
         followed.Requested = position;
         followed.IsInSession = true;
-        var partition = new FetchRequest.FetchPartition
-        {
-            Partition = followed.Replica.Partition.Partition,
-            CurrentLeaderEpoch = followed.Requested.LeaderEpoch,
-            FetchOffset = followed.Requested.EndOffset,
-            LastFetchedEpoch = followed.Requested.LastEpoch,
-            LogStartOffset = followed.Requested.StartOffset,
-            PartitionMaxBytes = _dependencies.Config.MaxPartitionBytes,
-        };
-        _session.Add(request, followed.Replica.TopicId, partition);
+        _request.Add(followed.Key.TopicId, followed.Key.Partition, position);
     }
 
     private void OnResponse(in Frame frame, short version)
@@ -381,7 +376,10 @@ internal sealed class ReplicaFetcher
 
         PauseSidelined();
         _appends.Run();
-        OnAppendDone();
+        if (Interlocked.Decrement(ref _pendingAppends) == 0)
+        {
+            EndAppends();
+        }
     }
 
     // An idle partition appears in no response. Its leader would keep proposing it for the ISR while it stays in the session.
@@ -417,7 +415,8 @@ internal sealed class ReplicaFetcher
         followed.IsBusy = followed.HoldsResponse = true;
         followed.SkippedOffsets = null;
         followed.Order = response.RecordsLength > 0 ? ++_lastOrder : followed.Order;
-        _pendingAppends++;
+        _appending.Add(followed);
+        Interlocked.Increment(ref _pendingAppends);
         var task = followed.Task;
         task.Requested = followed.Requested;
         task.Records = frame.Lease.Piece(frame.Offset + response.RecordsAt, response.RecordsLength);
@@ -442,32 +441,57 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    private void OnApplied(FollowedPartition followed)
+    // Runs on the partition's shard.
+    private void OnTaskDone(FollowedPartition followed)
     {
-        if (followed.IsCurrent)
+        if (!followed.HoldsResponse)
         {
+            PostContinuation(followed);
+        }
+        else if (Interlocked.Decrement(ref _pendingAppends) == 0)
+        {
+            _shared.Loop.Post(_endAppends);
+        }
+    }
+
+    private void PostContinuation(FollowedPartition followed) =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                ContinueAfterTask(followed);
+
+                // By the end of the pending fetch, a short retention could have deleted the new log start offset too.
+                if (followed is { Task.ResetsLog: true, IsBusy: false })
+                {
+                    InterruptFetch();
+                }
+
+                FetchNext();
+            })
+        );
+
+    private void EndAppends()
+    {
+        foreach (var followed in CollectionsMarshal.AsSpan(_appending))
+        {
+            followed.HoldsResponse = false;
             ContinueAfterTask(followed);
         }
 
-        if (followed.HoldsResponse)
-        {
-            followed.HoldsResponse = false;
-            OnAppendDone();
-        }
-        else
-        {
-            // By the end of the pending fetch, a short retention could have deleted the new log start offset too.
-            if (followed is { Task.ResetsLog: true, IsBusy: false })
-            {
-                InterruptFetch();
-            }
-
-            FetchNext();
-        }
+        _appending.Clear();
+        _responseBuffer!.Release();
+        _responseBuffer = null;
+        _isInFlight = false;
+        FetchNext();
     }
 
     private void ContinueAfterTask(FollowedPartition followed)
     {
+        if (!followed.IsCurrent)
+        {
+            return;
+        }
+
         var task = followed.Task;
         if (task.Error == ErrorCode.ReplicaNotAvailable)
         {
@@ -525,17 +549,6 @@ internal sealed class ReplicaFetcher
                 followed.Replica.Shard.Loop.Post(followed.Task);
             }
         }).Set(ShortRetryMs);
-
-    private void OnAppendDone()
-    {
-        if (--_pendingAppends == 0)
-        {
-            _responseBuffer!.Release();
-            _responseBuffer = null;
-            _isInFlight = false;
-            FetchNext();
-        }
-    }
 
     private void ResetLog(FollowedPartition followed, ErrorCode error, long leaderStartOffset)
     {
@@ -696,8 +709,10 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    private sealed class FetchCall(ReplicaFetcher fetcher, FetchRequest request) : PeerCall(request)
+    private sealed class FetchCall(ReplicaFetcher fetcher) : PeerCall(ApiKey.Fetch)
     {
+        internal override void WriteBody(ByteWriter writer) => fetcher._request.Write(writer);
+
         internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version);
 
         internal override void Fail(PeerFailure failure) => fetcher.Fail(failure);

@@ -1,7 +1,6 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Log;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Cluster.Partitions.DiskHealth;
@@ -79,17 +78,6 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
             is IOException
                 and not (CorruptLogException or FileNotFoundException or DirectoryNotFoundException or DiskAccessException)
                 and not PartitionNameException;
-
-    /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
-    /// <exception cref="IOException">The disk failed or is full.</exception>
-    internal void Write(PartitionLog log, Loop loop)
-    {
-        if (log.HasStaged)
-        {
-            var startUs = loop.MeasureUs();
-            RecordWrite(log.WriteStaged(), startUs, loop);
-        }
-    }
 
     /// <summary>Records the size and latency of a write that has just ended. Runs on the shard that wrote.</summary>
     internal void RecordWrite(int bytes, long startUs, Loop loop)

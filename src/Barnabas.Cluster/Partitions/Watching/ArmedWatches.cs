@@ -14,6 +14,9 @@ internal sealed class ArmedWatches
     private WatchList _consumers;
     private WatchList _followers;
 
+    /// <summary>Whether a reader probably awaits the next change.</summary>
+    public bool IsAnyArmed => _followers.First is not null || _consumers.First is not null;
+
     public void Add(ReplicaWatch watch) => GetList(watch).Add(watch);
 
     /// <summary>Bounds the canceled watches of a replica that does not change, by sweeping a list once half of it is canceled.</summary>
@@ -41,6 +44,13 @@ internal sealed class ArmedWatches
         {
             _consumers.Notify(wakes: true);
         }
+    }
+
+    /// <summary>Reports a published change of the high watermark or the last stable offset, for which followers poll.</summary>
+    public void NotifyConsumers()
+    {
+        Interlocked.MemoryBarrier();
+        _consumers.Notify(wakes: true);
     }
 
     private ref WatchList GetList(ReplicaWatch watch) => ref watch.IsFollower ? ref _followers : ref _consumers;

@@ -74,7 +74,7 @@ internal sealed class FollowerAppender(Replica replica)
             && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start
         )
         {
-            error = Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
+            error = RestartAt(response, start);
         }
 
         if (error == ErrorCode.None && response.Batches.Length > 0)
@@ -149,10 +149,9 @@ internal sealed class FollowerAppender(Replica replica)
     /// </summary>
     public ErrorCode ResetToLeaderStart(in LeaderResponse response)
     {
-        var start = response.LogStartOffset;
-        return start <= replica.Log.LogEndOffset
+        return response.LogStartOffset <= replica.Log.LogEndOffset
             ? ErrorCode.OffsetOutOfRange
-            : Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
+            : RestartAt(response, response.LogStartOffset);
     }
 
     /// <summary>Like <see cref="ResetToLeaderStart"/>, for a leader that has the next records only in tiered storage.</summary>
@@ -205,6 +204,9 @@ internal sealed class FollowerAppender(Replica replica)
             response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
         return mayBeCompacted && lacksCommitted && !response.IsLeaderIncomplete ? committed : null;
     }
+
+    private ErrorCode RestartAt(in LeaderResponse response, long offset) =>
+        Change(response, log => log.TruncateFully(offset, replica.Shard.Loop.NowWallMs));
 
     private ErrorCode Change(in LeaderResponse response, Action<PartitionLog> change)
     {

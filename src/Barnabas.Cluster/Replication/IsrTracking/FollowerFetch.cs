@@ -9,21 +9,18 @@ namespace Barnabas.Cluster.Replication.IsrTracking;
 /// done; the shards only count down.
 /// </summary>
 /// <param name="onOutOfSyncFetch">Called on the shard for each partition whose ISR excludes the follower, which may have caught up.</param>
-/// <param name="done">Runs on any thread after all positions are applied.</param>
+/// <param name="done">Runs on any thread after all positions are applied, unless that is during TryApply.</param>
 public sealed class FollowerFetch(Action<Replica> onOutOfSyncFetch, Action done)
 {
     private readonly TaskBatch _batch = new();
 
-    // The positions that are not applied yet, plus one until Apply has started them all.
+    // The positions that are not applied yet, plus one until TryApply has started them all.
     private int _pending = 1;
 
     /// <summary>The follower's broker ID and broker epoch. Set it before the first <see cref="Add"/>.</summary>
     public (int Id, long Epoch) Follower { get; set; }
 
-    /// <summary>Whether no position has been added since the last <see cref="Apply"/>.</summary>
-    public bool IsEmpty => _batch.IsEmpty;
-
-    /// <summary>Adds one partition's position. <see cref="Apply"/> must follow in the same task.</summary>
+    /// <summary>Adds one partition's position. <see cref="TryApply"/> must follow in the same task.</summary>
     public void Add(FollowerFetchState state)
     {
         Interlocked.Increment(ref _pending);
@@ -31,11 +28,11 @@ public sealed class FollowerFetch(Action<Replica> onOutOfSyncFetch, Action done)
         _batch.Add(state.Replica!.Shard.Loop, state);
     }
 
-    /// <summary>Runs the shards, on this thread if they are idle.</summary>
-    public void Apply()
+    /// <summary>Runs the shards, on this thread if they are idle. Returns whether all positions are applied already.</summary>
+    public bool TryApply()
     {
         _batch.Run();
-        CountDown();
+        return CountDown();
     }
 
     internal void OnApplied(FollowerFetchState state)
@@ -45,15 +42,20 @@ public sealed class FollowerFetch(Action<Replica> onOutOfSyncFetch, Action done)
             onOutOfSyncFetch(state.Replica);
         }
 
-        CountDown();
-    }
-
-    private void CountDown()
-    {
-        if (Interlocked.Decrement(ref _pending) == 0)
+        if (CountDown())
         {
-            _pending = 1;
             done();
         }
+    }
+
+    private bool CountDown()
+    {
+        if (Interlocked.Decrement(ref _pending) > 0)
+        {
+            return false;
+        }
+
+        _pending = 1;
+        return true;
     }
 }

@@ -105,7 +105,7 @@ internal sealed class FollowerProgress(Replica replica)
             replica.Watches.Notify(concernsConsumers: false, wakesFollowers: false);
         }
 
-        replica.Touch();
+        replica.OnFollowerFetched();
         return new FollowerFetchResult(ErrorCode.None, null);
     }
 

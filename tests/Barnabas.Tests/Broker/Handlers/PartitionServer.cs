@@ -55,7 +55,8 @@ internal sealed class PartitionServer : IAsyncDisposable
         IDisk? disk = null,
         NetworkLimits? limits = null,
         ListenerTls? tls = null,
-        BrokerTraffic? traffic = null
+        BrokerTraffic? traffic = null,
+        bool selectsPreferredReplica = false
     )
     {
         _disk = disk ?? new FileDisk();
@@ -101,6 +102,7 @@ internal sealed class PartitionServer : IAsyncDisposable
                     new BackgroundReader(ColdReads),
                     maxResponseBytes: 50 << 20,
                     onFollowerCaughtUp: _ => { },
+                    selectsPreferredReplica,
                     traffic: traffic
                 )
             ),

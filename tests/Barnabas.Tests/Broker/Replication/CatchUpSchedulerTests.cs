@@ -77,7 +77,7 @@ public sealed class CatchUpSchedulerTests : IDisposable
     private void Configure(string key, string value) =>
         _catchUp = new CatchUpScheduler(new ReplicationConfig(BrokerConfig.FromSettings([KeyValuePair.Create(key, value)])), _resumed.Add);
 
-    private FollowedPartition Follow() => new(_fixture.Replica, 0, _fixture.Replica.Shard.Loop, _ => { });
+    private FollowedPartition Follow() => new(_fixture.Replica, 0, _ => { });
 
     private long OnFetch(FollowedPartition followed, long endBefore, long end, long leaderEndOffset) =>
         _catchUp.OnFetchResponse(followed, endBefore, end, leaderEndOffset, nowUs: 0, fetchDurationUs: 10 * Ms);
