@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Platform;
 /// A thread that runs loops. It waits for sockets, posted tasks and timers, and runs each turn to completion. Any thread may post to its
 /// queue. All other state is owned by the holder of its lock, which is this thread unless it sleeps: another I/O thread that has time
 /// then runs the tasks that it has posted here, because waking a thread costs more than most tasks. For the same reason, a thread with
-/// many small requests and little load hands all its work to its <see cref="Partner"/>, and only watches that thread meanwhile.
+/// many small requests and little load leaves all its work to its <see cref="Partner"/>, and only watches that thread meanwhile.
 /// </summary>
 public abstract class IoLoop : IDisposable
 {
@@ -34,9 +34,9 @@ public abstract class IoLoop : IDisposable
     private readonly Thread _thread;
     private LoopHost[] _hosts = [];
 
-    // The threads that have handed their work to this one. Copy-on-write.
+    // The threads that have left their work to this one. Copy-on-write.
     private IoLoop[] _guests = [];
-    private volatile bool _isHandedOver;
+    private volatile bool _isConsolidated;
     private long _iterationStartTicks = long.MaxValue;
     private long _sleepUntilUs = long.MinValue;
     private int _awake = 1;
@@ -63,12 +63,12 @@ public abstract class IoLoop : IDisposable
     public bool SharesTasks { get; set; }
 
     /// <summary>
-    /// The thread to which this one may hand its work, or null. Set it before <see cref="Start"/>, and dispose that thread after this one.
+    /// The thread to which this one may leave its work, or null. Set it before <see cref="Start"/>, and dispose that thread after this one.
     /// </summary>
     public IoLoop? Partner { get; set; }
 
     /// <summary>Whether <see cref="Partner"/> currently does this thread's work. Thread-safe.</summary>
-    public bool IsHandedOver => _isHandedOver;
+    public bool IsConsolidated => _isConsolidated;
 
     /// <summary>Whether the caller is running on this thread.</summary>
     public bool IsCurrent => Thread.CurrentThread == _thread;
@@ -199,7 +199,7 @@ public abstract class IoLoop : IDisposable
     {
         _current = this;
         OnStarted();
-        var handOver = Partner is null ? null : new HandOverPolicy(SampleLoad);
+        var policy = Partner is null ? null : new ConsolidationPolicy(SampleLoad);
         var wokenAt = Stopwatch.GetTimestamp();
         while (!Volatile.Read(ref _stopping))
         {
@@ -215,9 +215,9 @@ public abstract class IoLoop : IDisposable
             RunUnwoken();
             GcTrigger.CollectIfDue();
             RunQueueDelay.ResetIfDue();
-            if (handOver?.ShouldBegin(ToUs(wokenAt)) == true)
+            if (policy?.ShouldBegin(ToUs(wokenAt)) == true)
             {
-                HandOver(Partner!, handOver);
+                Consolidate(Partner!, policy);
                 wokenAt = Stopwatch.GetTimestamp();
             }
         }
@@ -274,7 +274,7 @@ public abstract class IoLoop : IDisposable
         }
     }
 
-    private bool IsRunBy(IoLoop waiter) => waiter == this || _isHandedOver;
+    private bool IsRunBy(IoLoop waiter) => waiter == this || _isConsolidated;
 
     // Tasks that are posted from now on need no signal.
     private void MarkAwake()
@@ -289,11 +289,11 @@ public abstract class IoLoop : IDisposable
         var timeoutMs = (uint)PrepareToSleep();
         foreach (var guest in Volatile.Read(ref _guests))
         {
-            if (guest._isHandedOver)
+            if (guest._isConsolidated)
             {
                 lock (guest._running)
                 {
-                    timeoutMs = guest._isHandedOver ? Math.Min(timeoutMs, (uint)guest.PrepareToSleep()) : timeoutMs;
+                    timeoutMs = guest._isConsolidated ? Math.Min(timeoutMs, (uint)guest.PrepareToSleep()) : timeoutMs;
                 }
             }
         }
@@ -302,14 +302,14 @@ public abstract class IoLoop : IDisposable
     }
 
     // Returns when this thread has taken its work back.
-    private void HandOver(IoLoop partner, HandOverPolicy policy)
+    private void Consolidate(IoLoop partner, ConsolidationPolicy policy)
     {
         lock (_running)
         {
-            _isHandedOver = TryMoveEventsTo(partner);
+            _isConsolidated = TryMoveEventsTo(partner);
         }
 
-        if (!_isHandedOver)
+        if (!_isConsolidated)
         {
             return;
         }
@@ -318,16 +318,17 @@ public abstract class IoLoop : IDisposable
         partner.Signal();
         do
         {
-            Thread.Sleep(HandOverPolicy.CheckIntervalMs);
+            Thread.Sleep(ConsolidationPolicy.CheckIntervalMs);
         } while (!Volatile.Read(ref _stopping) && !policy.ShouldEnd(ToUs(Stopwatch.GetTimestamp())));
 
         lock (_running)
         {
-            _isHandedOver = false;
+            _isConsolidated = false;
             TryMoveEventsTo(this);
             MarkAwake();
         }
 
+        policy.OnEnded(ToUs(Stopwatch.GetTimestamp()));
         ImmutableInterlocked.Update(ref partner._guests, guests => Array.FindAll(guests, guest => guest != this));
     }
 
@@ -352,7 +353,12 @@ public abstract class IoLoop : IDisposable
             var other = _unwoken[i];
             if (Volatile.Read(ref other._awake) == 0 && other._running.TryEnter())
             {
-                other.RunTasks();
+                // Its partner takes this lock in every iteration, and must not wait for a third thread.
+                if (!other._isConsolidated || other.Partner == this)
+                {
+                    other.RunTasks();
+                }
+
                 other._running.Exit();
             }
         }

@@ -84,7 +84,7 @@ internal sealed class FetchLiveness
             _ when !IsServed(partition.Replica, partition.CurrentLeaderEpoch, context) => "an error",
             var view when partition.WaitOffset < view.GetOffset(context.Limit) => "records",
             var view when partition.FetchOffset > view.LogEndOffset => "a truncated log",
-            var view when partition.SentHighWatermark != view.HighWatermark && !partition.IsUncommitted => "a new high watermark",
+            var view when partition.SentHighWatermark != view.HighWatermark && !partition.HasPendingHighWatermark => "a new high watermark",
             var view when partition.SentLogStartOffset != view.LogStartOffset => "a new log start offset",
             _ => null,
         };

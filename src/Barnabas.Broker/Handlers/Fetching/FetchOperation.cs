@@ -271,9 +271,9 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         {
             if (_reads.IsFromReplica)
             {
-                // Consumers of a follower wait for its high watermark, and a response after the full wait may be the last for long.
+                // Consumers of a follower wait for its high watermark, and after an empty response, the next may take a full wait.
                 var isUrgent = _followersServeConsumers || !MayWait || (_parked && IsTimedOut);
-                _reads.DefersHighWatermarks = !_session.Uncommitted.TryPoll(_session, _request.Loop.NowUs, isUrgent);
+                _reads.DefersHighWatermarks = !_session.Pending.TryPoll(_session, _request.Loop.NowUs, isUrgent);
             }
 
             _session.TakeActive(_reads);

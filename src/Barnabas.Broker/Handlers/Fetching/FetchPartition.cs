@@ -33,8 +33,8 @@ internal sealed class FetchPartition
     /// <summary>Whether the current or next fetch of the session visits the partition.</summary>
     public bool IsActive { get; set; }
 
-    /// <summary>Whether the partition is among the session's <see cref="UncommittedPartitions"/>.</summary>
-    public bool IsUncommitted { get; set; }
+    /// <summary>Whether the partition is among the session's <see cref="PendingHighWatermarks"/>.</summary>
+    public bool HasPendingHighWatermark { get; set; }
 
     /// <summary>The number of the session's fetches that the topic's metrics have accounted for.</summary>
     public long CountedFetches { get; set; }

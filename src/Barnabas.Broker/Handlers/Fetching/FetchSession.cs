@@ -59,7 +59,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     public ReplicaChanges Changes { get; } = new();
 
     /// <summary>The partitions whose high watermarks a follower awaits.</summary>
-    public UncommittedPartitions Uncommitted => field ??= new();
+    public PendingHighWatermarks Pending => field ??= new();
 
     /// <summary>Acquires exclusive use of the session. Returns false if another fetch holds it, or if it is closed.</summary>
     public bool TryEnter() => Interlocked.CompareExchange(ref _state, Entered, 0) == 0;
@@ -118,7 +118,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     {
         if (_index.Remove(Key.From(topicId, name, partition), out var entry))
         {
-            entry.IsActive = entry.IsUncommitted = false;
+            entry.IsActive = entry.HasPendingHighWatermark = false;
             entry.CancelWatch();
             _sizeBytes -= Measure(entry.TopicName);
         }
@@ -195,7 +195,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
             }
             else if (reads.IsFromReplica && partition.SentHighWatermark != partition.Replica!.View.LogEndOffset)
             {
-                Uncommitted.Add(partition);
+                Pending.Add(partition);
             }
         }
     }

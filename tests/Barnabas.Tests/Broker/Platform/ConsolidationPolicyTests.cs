@@ -3,16 +3,16 @@ using Barnabas.Broker.Platform;
 namespace Barnabas.Tests.Broker.Platform;
 
 /// <summary>Tests which loads one thread may serve for two.</summary>
-public sealed class HandOverPolicyTests
+public sealed class ConsolidationPolicyTests
 {
     // The load of one window of 100 ms.
     private static readonly ThreadLoad Light = new(CpuUs: 30_000, BusyUs: 40_000, OwnTurns: 500, Turns: 1000, PartnerIterationUs: 0);
 
-    private readonly HandOverPolicy _policy;
+    private readonly ConsolidationPolicy _policy;
     private ThreadLoad _total;
     private long _nowUs;
 
-    public HandOverPolicyTests() => _policy = new(() => _total);
+    public ConsolidationPolicyTests() => _policy = new(() => _total);
 
     [Theory]
     [InlineData("light", true, true), InlineData("between the limits", false, true), InlineData("heavy", false, false)]
@@ -33,13 +33,14 @@ public sealed class HandOverPolicyTests
         Assert.Equal((begins, continues), (_policy.ShouldBegin(Run(load)), !_policy.ShouldEnd(Run(load))));
     }
 
-    [Fact]
-    public void Blocked_partner_ends_the_hand_over_within_the_window_and_the_next_begins_after_a_pause()
+    [Theory, InlineData(0, 5), InlineData(100_000, 101), InlineData(60_000_000, 6600)]
+    public void Blocked_partner_ends_it_within_the_window_and_the_pause_grows_with_the_wait(long waitUs, int windows)
     {
         Assert.True(_policy.ShouldBegin(Run(Light)));
         _total = _total with { PartnerIterationUs = 30_000 };
         Assert.True(_policy.ShouldEnd(_nowUs + 30_000));
-        Assert.Equal([false, false, false, false, false, true], Enumerable.Range(0, 6).Select(_ => _policy.ShouldBegin(Run(Light))));
+        _policy.OnEnded(_nowUs + 30_000 + waitUs);
+        Assert.Equal(windows, Enumerable.Range(0, 10_000).TakeWhile(_ => !_policy.ShouldBegin(Run(Light))).Count());
     }
 
     private long Run(ThreadLoad load)
@@ -51,6 +52,6 @@ public sealed class HandOverPolicyTests
             _total.Turns + load.Turns,
             load.PartnerIterationUs
         );
-        return _nowUs += HandOverPolicy.WindowUs;
+        return _nowUs += ConsolidationPolicy.WindowUs;
     }
 }

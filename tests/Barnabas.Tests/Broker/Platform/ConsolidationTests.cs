@@ -9,14 +9,14 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Platform;
 
 /// <summary>Tests on real threads and sockets that an I/O thread's work continues when it moves to its partner and back.</summary>
-public sealed class HandOverTests : IDisposable
+public sealed class ConsolidationTests : IDisposable
 {
     private readonly EpollIoLoop _partner,
         _guest;
     private readonly Echo _ofPartner,
         _ofGuest;
 
-    public HandOverTests()
+    public ConsolidationTests()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has epoll.");
         _partner = new("partner") { SharesTasks = true };
@@ -41,7 +41,7 @@ public sealed class HandOverTests : IDisposable
             return ranOn == "partner";
         });
 
-        Polling.Until(() => !_guest.IsHandedOver);
+        Polling.Until(() => !_guest.IsConsolidated);
         _ofGuest.Exchange();
         Assert.Equal("guest", _ofGuest.Thread);
     }
@@ -49,7 +49,7 @@ public sealed class HandOverTests : IDisposable
     [Fact]
     public void Thread_takes_its_sockets_back_from_a_blocked_partner()
     {
-        ExchangeUntil(() => _guest.IsHandedOver);
+        ExchangeUntil(() => _guest.IsConsolidated);
         using var thaw = new Barrier(2);
         _ofPartner.Loop.Post(new ActionTask(() => Array.ForEach([1, 2], _ => thaw.SignalAndWait())));
         thaw.SignalAndWait(TestContext.Current.CancellationToken);
@@ -60,12 +60,33 @@ public sealed class HandOverTests : IDisposable
     }
 
     [Fact]
-    public void Connection_that_was_opened_during_a_hand_over_works_after_it()
+    public void Third_thread_leaves_the_tasks_to_the_partner()
     {
-        ExchangeUntil(() => _guest.IsHandedOver);
+        using var third = new EpollIoLoop("third") { SharesTasks = true };
+        using var ofThird = new Echo(third);
+        using var ran = new SemaphoreSlim(0);
+        var observed = new List<(bool IsConsolidated, string? Thread)>();
+        ExchangeUntil(() =>
+        {
+            var task = new ActionTask(() =>
+            {
+                observed.Add((_guest.IsConsolidated, Thread.CurrentThread.Name));
+                ran.Release();
+            });
+            ofThird.Loop.Post(new ActionTask(() => _ofGuest.Loop.Post(task)));
+            Assert.True(ran.Wait(Polling.Limit));
+            return observed.Count(each => each.IsConsolidated) == 10;
+        });
+        Assert.DoesNotContain((true, "third"), observed);
+    }
+
+    [Fact]
+    public void Connection_that_was_opened_during_a_consolidation_works_after_it()
+    {
+        ExchangeUntil(() => _guest.IsConsolidated);
         _ofGuest.Reconnect();
         _ofGuest.Exchange();
-        Polling.Until(() => !_guest.IsHandedOver);
+        Polling.Until(() => !_guest.IsConsolidated);
         _ofGuest.Exchange();
     }
 

@@ -9,10 +9,10 @@ namespace Barnabas.Broker.Platform;
 internal readonly record struct ThreadLoad(long CpuUs, long BusyUs, long OwnTurns, long Turns, long PartnerIterationUs);
 
 /// <summary>
-/// Decides when an I/O thread hands its work to its partner. That pays while requests are frequent and small, so that waking a second
-/// thread is a large part of their cost, and while one thread has time for all of them. Owned by the thread that hands over.
+/// Decides when an I/O thread consolidates, that is, leaves its work to its partner. That pays while requests are frequent and small, so
+/// that waking a second thread is a large part of their cost, and while one thread has time for all of them. Owned by the I/O thread.
 /// </summary>
-internal sealed class HandOverPolicy(Func<ThreadLoad> sample)
+internal sealed class ConsolidationPolicy(Func<ThreadLoad> sample)
 {
     /// <summary>The time between calls of <see cref="ShouldEnd"/>, and the limit for one iteration of the partner.</summary>
     public const int CheckIntervalMs = 25;
@@ -20,8 +20,10 @@ internal sealed class HandOverPolicy(Func<ThreadLoad> sample)
     /// <summary>The time over which the load is measured.</summary>
     public const long WindowUs = 100_000;
 
-    /// <summary>The time after a hand-over in which no other begins. Each moves all the thread's sockets twice.</summary>
-    public const long PauseUs = 500_000;
+    // The pause between two consolidations, each of which moves all the thread's sockets twice.
+    private const long MinPauseUs = 500_000,
+        MaxPauseUs = 600_000_000,
+        PauseFactor = 100;
 
     // With less traffic, watching the partner would cost more than it saves.
     private const long MinTurnsPerSecond = 300;
@@ -36,9 +38,10 @@ internal sealed class HandOverPolicy(Func<ThreadLoad> sample)
 
     private ThreadLoad _start;
     private long _startUs,
+        _checkedUs,
         _nextBeginUs;
 
-    /// <summary>Returns whether to hand over now. Call it after each iteration.</summary>
+    /// <summary>Returns whether to consolidate now. Call it after each iteration.</summary>
     public bool ShouldBegin(long nowUs) =>
         nowUs - _startUs >= WindowUs && EndWindow(sample(), nowUs, MaxCpuShareToBegin, double.MaxValue) && nowUs >= _nextBeginUs;
 
@@ -46,10 +49,16 @@ internal sealed class HandOverPolicy(Func<ThreadLoad> sample)
     public bool ShouldEnd(long nowUs)
     {
         var load = sample();
-        _nextBeginUs = nowUs + PauseUs;
+        _checkedUs = nowUs;
         return IsPartnerBlocked(load)
             || (nowUs - _startUs >= WindowUs && !EndWindow(load, nowUs, MaxCpuShareToContinue, MaxBusyShareToContinue));
     }
+
+    /// <summary>
+    /// Starts the pause. The thread has had to wait for a turn of its own loops. If that turn blocked, it held up the partner's connections
+    /// too, and a disk that has stalled once is likely to stall again.
+    /// </summary>
+    public void OnEnded(long nowUs) => _nextBeginUs = nowUs + Math.Clamp(PauseFactor * (nowUs - _checkedUs), MinPauseUs, MaxPauseUs);
 
     private static bool IsPartnerBlocked(in ThreadLoad load) => load.PartnerIterationUs >= CheckIntervalMs * 1000;
 

@@ -5,7 +5,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// do not report a new high watermark, because sending it alone would cost as much as sending a record. It travels with the partition's
 /// next records, or the session polls for it. Owned by the fetch that holds the session.
 /// </summary>
-internal sealed class UncommittedPartitions
+internal sealed class PendingHighWatermarks
 {
     /// <summary>The time between two polls while responses have records.</summary>
     public const long PollIntervalUs = 200_000;
@@ -16,9 +16,9 @@ internal sealed class UncommittedPartitions
 
     public void Add(FetchPartition partition)
     {
-        if (!partition.IsUncommitted)
+        if (!partition.HasPendingHighWatermark)
         {
-            partition.IsUncommitted = true;
+            partition.HasPendingHighWatermark = true;
             _partitions.Add(partition);
         }
     }
@@ -33,9 +33,9 @@ internal sealed class UncommittedPartitions
 
         foreach (var partition in _partitions)
         {
-            if (partition.IsUncommitted)
+            if (partition.HasPendingHighWatermark)
             {
-                partition.IsUncommitted = false;
+                partition.HasPendingHighWatermark = false;
                 session.Activate(partition);
             }
         }
