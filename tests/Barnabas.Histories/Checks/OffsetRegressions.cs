@@ -24,11 +24,15 @@ public static class OffsetRegressions
 
     private static IEnumerable<OffsetObservation> CommittedOffsets(History history)
     {
+        var earlier = GetCommitsOfEarlierMemberships(history);
         var nonTransactional =
             from entry in history.Entries
             where entry.Op is Operation.CommitOffsets or Operation.Committed && entry.Result == Outcome.Ok
             from at in entry.Offsets
-            where entry.Op == Operation.Committed || !IsFromEarlierMembership(history, entry, at.Key)
+            where
+                entry.Op == Operation.Committed
+                    ? !earlier.Contains((entry.Group, at.Key, at.Value))
+                    : !IsFromEarlierMembership(history, entry, at.Key)
             select new OffsetObservation(
                 OffsetObservation.Name(entry.Group, at.Key),
                 at.Value,
@@ -73,6 +77,15 @@ public static class OffsetRegressions
                 entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterStall(history, entry)
             from at in entry.Offsets
             select (OffsetObservation.Name(entry.Group, at.Key), at.Value),
+        ];
+
+    // A read of such a commit is no more evidence of progress than the commit itself.
+    private static HashSet<(string Group, string Partition, long Offset)> GetCommitsOfEarlierMemberships(History history) =>
+        [
+            .. from entry in history.GetEntries(Operation.CommitOffsets)
+            from at in entry.Offsets
+            where IsFromEarlierMembership(history, entry, at.Key)
+            select (entry.Group, at.Key, at.Value),
         ];
 
     /// <summary>

@@ -37,6 +37,7 @@ public sealed class GroupAnomalyTests
                 .Wait(pause)
                 .Callback(Operation.Assigned, "m", P)
                 .CommitOffset("m", "g", P, 5)
+                .Committed("n", "g", P, 5)
                 .Callback(Operation.Revoked, "m", P)
                 .CommitOffset("n", "g", P, 3)
                 .Committed("n", "g", P, 3)
