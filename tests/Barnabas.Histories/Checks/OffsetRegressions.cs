@@ -29,15 +29,13 @@ public static class OffsetRegressions
             from entry in history.Entries
             where entry.Op is Operation.CommitOffsets or Operation.Committed && entry.Result == Outcome.Ok
             from at in entry.Offsets
-            where
-                entry.Op == Operation.Committed
-                    ? !earlier.Contains((entry.Group, at.Key, at.Value))
-                    : !IsFromEarlierMembership(history, entry, at.Key)
+            where entry.Op == Operation.Committed || !IsFromEarlierMembership(history, entry, at.Key)
+            let provesNothing = entry.Op == Operation.Committed && earlier.Contains((entry.Group, at.Key, at.Value))
             select new OffsetObservation(
                 OffsetObservation.Name(entry.Group, at.Key),
                 at.Value,
                 entry.From,
-                entry.To,
+                provesNothing ? long.MaxValue : entry.To,
                 IsCommit: entry.Op == Operation.CommitOffsets
             );
         var transactional =
@@ -79,7 +77,7 @@ public static class OffsetRegressions
             select (OffsetObservation.Name(entry.Group, at.Key), at.Value),
         ];
 
-    // A read of such a commit is no more evidence of progress than the commit itself.
+    // A read of such a commit is no more evidence of progress than the commit itself. It can still be a regression.
     private static HashSet<(string Group, string Partition, long Offset)> GetCommitsOfEarlierMemberships(History history) =>
         [
             .. from entry in history.GetEntries(Operation.CommitOffsets)

@@ -37,7 +37,6 @@ public sealed class GroupAnomalyTests
                 .Wait(pause)
                 .Callback(Operation.Assigned, "m", P)
                 .CommitOffset("m", "g", P, 5)
-                .Committed("n", "g", P, 5)
                 .Callback(Operation.Revoked, "m", P)
                 .CommitOffset("n", "g", P, 3)
                 .Committed("n", "g", P, 3)
@@ -45,6 +44,28 @@ public sealed class GroupAnomalyTests
                 .Split(' ')
                 .Distinct()
                 .First()
+        );
+
+    // The polls end the pauses, so that no commit counts as one of a member that may have left.
+    [Theory]
+    [InlineData(3, 3, false)]
+    [InlineData(7, 5, true)]
+    public void Read_of_a_commit_from_an_earlier_membership_is_not_progress_but_can_regress(long committed, long read, bool regresses) =>
+        Assert.Equal(
+            regresses,
+            Members("consumer")
+                .Poll("m", P, "", 1)
+                .Wait(90_000)
+                .Callback(Operation.Assigned, "m", P)
+                .Poll("m", P, "", 1)
+                .CommitOffset("m", "g", P, 5)
+                .Committed("n", "g", P, 5)
+                .Callback(Operation.Revoked, "m", P)
+                .Poll("n", P, "", 2)
+                .CommitOffset("n", "g", P, committed)
+                .Committed("n", "g", P, read)
+                .Anomalies()
+                .Contains("OffsetRegressions", StringComparison.Ordinal)
         );
 
     [Theory]
