@@ -76,6 +76,7 @@ internal sealed partial class Publication(string root)
                     Figure.Select(results, Catalog.Select("produce", "consume"), Metric.Rate)
                 )
             ),
+            ($"{ChartFolder}/rates.svg", RateReport.Draw(results)),
         ];
 
     private static string RenderBlock(Match block, Results results) =>

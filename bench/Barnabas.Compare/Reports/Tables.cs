@@ -25,6 +25,7 @@ internal static class Tables
         block.Split(' ') switch
         {
             ["headlines"] => RenderHeadlines(results),
+            ["highest-rates"] => RateReport.DescribeHighestRates(results),
             ["conditions"] => RenderConditions(results),
             ["losses"] => RenderLosses(results),
             ["unmeasured"] => RenderUnmeasured(results),

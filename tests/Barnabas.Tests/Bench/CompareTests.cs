@@ -115,6 +115,30 @@ public sealed class CompareTests : IDisposable
     }
 
     [PeerFact(Need.Unix)]
+    public void Rates_are_plotted_and_the_highest_one_below_the_latency_limit_is_stated()
+    {
+        var checkout = CopyCheckout();
+        File.WriteAllText(
+            Path.Combine(checkout, "bench/results.json"),
+            """
+            {"workloads": {
+              "rate-500": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [0, 2, 900]}, "kafka": {"p99_ms": [50, 50, 1]}}},
+              "rate-2000": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [49, 49, 49]}, "kafka": {"p99_ms": [1e9, 1e9, 1e9]}}},
+              "rate-10000": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [51, 51, 51]}}}}}
+            """.Replace("CONDITIONS", Conditions)
+        );
+        Run("--checkout", checkout, "--from", Path.Combine(checkout, "bench/results.json"), "--publish").Succeeded();
+        Assert.Matches(
+            @"below the limit \| 2,000 \| None \|\n.*above the limit \| 10,000 \| 500 \|",
+            File.ReadAllText(Path.Combine(checkout, "README.md"))
+        );
+
+        // A value outside an axis is drawn at its end.
+        var curves = XDocument.Load(Path.Combine(checkout, "bench/charts/rates.svg")).Descendants().Attributes("points");
+        Assert.Equal(["315,278.8 384.6,217.6 465.4,216.9", "315,217.2 384.6,72"], curves.Select(points => points.Value));
+    }
+
+    [PeerFact(Need.Unix)]
     public void Pages_name_what_has_no_published_result()
     {
         var checkout = CopyCheckout();

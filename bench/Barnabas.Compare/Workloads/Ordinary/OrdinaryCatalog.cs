@@ -12,6 +12,7 @@ internal static class OrdinaryCatalog
     private static readonly ClientShape Defaults = new(ValueBytes: 1000);
     private static readonly ClientShape Bulk = Defaults with { ProducerSettings = "batch.size=262144" };
     private static readonly ClientShape Steady = Defaults with { Consumers = 1, Rate = 5000, ProducerSettings = "linger.ms=1" };
+    private static readonly ClientShape OpenMessaging = Steady with { Producers = 4, Consumers = 4, HasKeys = true };
     private static readonly ClientShape Quiet = Steady with { Rate = 300, HasKeys = true, ProducerSettings = "linger.ms=0" };
 
     // Full default buffers of 32 producers would take longer to drain than a round lasts.
@@ -28,24 +29,26 @@ internal static class OrdinaryCatalog
         ProducerSettings = "buffer.memory=167772160 retry.backoff.ms=1",
     };
 
+    /// <summary>The shape of OpenMessaging at rising rates.</summary>
+    public static RateWorkload[] Rates { get; } =
+    [
+        .. ((int[])[500, 1000, 2000, 5000, 10_000, 20_000, 40_000]).Select(rate => new RateWorkload(
+            Cluster,
+            100,
+            OpenMessaging with
+            {
+                Rate = rate,
+            }
+        )),
+    ];
+
     public static Section[] Sections { get; } =
     [
         new(
             Section.Cluster,
             "replicated",
             [
-                Traffic(
-                    "openmessaging",
-                    "100 partitions, 5,000 keyed records/s",
-                    Cluster,
-                    100,
-                    Steady with
-                    {
-                        Producers = 4,
-                        Consumers = 4,
-                        HasKeys = true,
-                    }
-                ),
+                Traffic("openmessaging", "100 partitions, 5,000 keyed records/s", Cluster, 100, OpenMessaging),
                 Traffic("cluster-bulk", "Produce in batches of 256 KiB", Cluster, 12, Bulk),
                 Traffic("cluster-defaults", "Produce with default batching", Cluster, 12, Defaults),
                 Traffic("cluster-producers", "32 producers of 100 B records", Cluster, 48, Many),
@@ -56,6 +59,7 @@ internal static class OrdinaryCatalog
                 new BacklogWorkload("cluster-tls-consume", "Consume over TLS", ClusterTls, 12),
             ]
         ),
+        new(Section.Cluster, "rates", Rates),
         new(
             Section.Cluster,
             "idle-partitions",
