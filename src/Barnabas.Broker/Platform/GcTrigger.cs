@@ -1,25 +1,25 @@
 using System.Runtime;
+using Barnabas.Base.Bytes;
 
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Forces a generation 0 collection whenever an allocation budget is used up. By default the runtime's budget is the size of the
-/// last-level cache, which on a shared server keeps hundreds of megabytes resident. It is process-wide, so only the standalone program
-/// enables it, never an embedded broker. Thread-safe.
+/// Forces a collection whenever an allocation budget is used up, or many old objects have changed. By default the runtime's budget is the
+/// size of the last-level cache, which on a shared server keeps hundreds of megabytes resident. It is process-wide, so only the standalone
+/// program enables it, never an embedded broker. Thread-safe.
 /// </summary>
 public static class GcTrigger
 {
-    /// <summary>
-    /// The budget while the heap is small. Produce and fetch requests allocate little more than one view for each
-    /// written partition.
-    /// </summary>
+    /// <summary>The bytes to allocate between collections.</summary>
     public const long BudgetBytes = 8 << 20;
+
+    /// <summary>The limit of <see cref="ChangedObjects"/> between collections. Each adds 1 to 2 µs to the pause.</summary>
+    internal const int MaxChangedObjects = 20_000;
 
     // A full collection of a smaller heap is short, and frees memory sooner if it blocks.
     private const long MinBackgroundHeapBytes = 64 << 20;
 
     private static long _nextBytes = long.MaxValue;
-    private static long _budgetBytes = BudgetBytes;
 
     /// <summary>Enables the forced collections, which the broker's threads trigger.</summary>
     public static void Start()
@@ -29,13 +29,7 @@ public static class GcTrigger
     }
 
     /// <summary>
-    /// Returns the bytes to allocate between collections. Each collection copies the latest view of every written partition, so a large
-    /// heap is collected less often. The budget stays well below the memory that <see cref="MemoryMonitor"/> keeps free.
-    /// </summary>
-    internal static long GetBudgetBytes(long heapBytes, long limitBytes) => Math.Max(BudgetBytes, Math.Min(heapBytes / 8, limitBytes / 32));
-
-    /// <summary>
-    /// Collects if the budget is used up. Call it at the end of a thread iteration, when the thread holds no temporary objects.
+    /// Collects if that is due. Call it at the end of a thread iteration, when the thread holds no temporary objects.
     /// </summary>
     internal static void CollectIfDue()
     {
@@ -45,16 +39,17 @@ public static class GcTrigger
             return;
         }
 
-        var allocated = GC.GetTotalAllocatedBytes();
-        if (allocated < next || Interlocked.CompareExchange(ref _nextBytes, allocated + Volatile.Read(ref _budgetBytes), next) != next)
+        var (allocated, hasManyChanges) = (GC.GetTotalAllocatedBytes(), ChangedObjects.Count >= MaxChangedObjects);
+        if ((allocated < next && !hasManyChanges) || Interlocked.CompareExchange(ref _nextBytes, allocated + BudgetBytes, next) != next)
         {
             return;
         }
 
+        // Every collection scans a changed object again while it refers to generation 1, so that generation must not accumulate.
         // The runtime may decide on a full collection instead, which a blocking call would keep out of the background.
-        GC.Collect(0, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
+        ChangedObjects.Reset();
+        GC.Collect(hasManyChanges ? 1 : 0, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
         var heapBytes = GC.GetTotalMemory(forceFullCollection: false);
-        Volatile.Write(ref _budgetBytes, GetBudgetBytes(heapBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
         GCSettings.LatencyMode = heapBytes >= MinBackgroundHeapBytes ? GCLatencyMode.Interactive : GCLatencyMode.Batch;
         GcPauses.Sample();
         MemoryMonitor.Update();

@@ -1,3 +1,4 @@
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.LogManagement.FileCaching;
@@ -14,6 +15,7 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
     private IDiskFile? _open;
     private int _pins = Closed;
     private int _passesLeft;
+    private int _changePeriod;
     private long _changes,
         _syncedChanges;
 
@@ -179,6 +181,7 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
     public void SetOpen(IDiskFile open)
     {
         _open = open;
+        ChangedObjects.Add(ref _changePeriod);
         _passesLeft = 0;
         Volatile.Write(ref _pins, 1);
     }

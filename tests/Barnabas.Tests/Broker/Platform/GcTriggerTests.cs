@@ -1,4 +1,5 @@
 using System.Runtime;
+using Barnabas.Base.Bytes;
 using Barnabas.Broker.Platform;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
@@ -37,9 +38,37 @@ public sealed class GcTriggerTests
         GC.KeepAlive(retained);
     }
 
-    [Theory, InlineData(20, 16_384, 8), InlineData(400, 16_384, 50), InlineData(400, 512, 16), InlineData(100, 128, 8)]
-    public void Budget_grows_with_the_heap_unless_the_memory_limit_is_near(long heapMiB, long limitMiB, long budgetMiB) =>
-        Assert.Equal(budgetMiB << 20, GcTrigger.GetBudgetBytes(heapMiB << 20, limitMiB << 20));
+    [Fact]
+    public void Many_changed_objects_trigger_a_generation_1_collection()
+    {
+        GcTrigger.Start();
+        var periods = new int[GcTrigger.MaxChangedObjects];
+        for (var round = 0; round < 2; round++)
+        {
+            var before = GC.CollectionCount(1);
+            foreach (ref var period in periods.AsSpan())
+            {
+                ChangedObjects.Add(ref period);
+            }
+
+            GcTrigger.CollectIfDue();
+            Assert.True(GC.CollectionCount(1) > before);
+            Assert.InRange(ChangedObjects.Count, 0, periods.Length / 2);
+        }
+    }
+
+    [Fact]
+    public void Object_that_changes_repeatedly_counts_once()
+    {
+        var period = 0;
+        ChangedObjects.Reset();
+        for (var i = 0; i < 10_000; i++)
+        {
+            ChangedObjects.Add(ref period);
+        }
+
+        Assert.InRange(ChangedObjects.Count, 1, 1000);
+    }
 
     [Fact]
     public void Longest_pause_survives_later_collections()
