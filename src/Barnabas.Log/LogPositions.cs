@@ -3,18 +3,8 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log;
 
-/// <summary>The offsets of a log at one moment.</summary>
-internal readonly record struct LogOffsets(long LogStart, long LogEnd, long HighWatermark, long LastStable, long FirstDirty)
-{
-    /// <summary>
-    /// Whether the records before the first segment are stored remotely. The offsets cannot show this, because a gap that compaction has
-    /// left also puts the first segment above the log start offset.
-    /// </summary>
-    public bool IsTiered { get; init; }
-
-    /// <summary>Whether the log has <see cref="PartitionLog.Missing"/> records.</summary>
-    public bool IsIncomplete { get; init; }
-}
+/// <summary>The offsets of a log that advance with every append.</summary>
+internal readonly record struct LogOffsets(long LogEnd, long HighWatermark, long LastStable);
 
 /// <summary>
 /// The file positions of the log end, high watermark and last stable offset in the active segment, or -1 if a reader must look it up.

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Segments;
@@ -7,58 +8,42 @@ using Barnabas.Log.Tiering;
 namespace Barnabas.Log;
 
 /// <summary>
-/// A snapshot of a log that any thread may read. Immutable. The log's owner publishes it with one volatile write, after writing the bytes
-/// that it covers. Truncation may rewrite offsets at or above a view's end; the bytes below it never change.
+/// A snapshot of a log that any thread may read. Immutable. The log's owner publishes it after writing the bytes that it covers.
+/// Truncation may rewrite offsets at or above a view's end; the bytes below it never change. Two views of a log are equal if they come
+/// from the same publication.
 /// </summary>
-public sealed class LogView
+public readonly struct LogView : IEquatable<LogView>
 {
     // Positions in the active segment. -1 means that the position must be looked up.
     private readonly int _endPosition,
         _highWatermarkPosition,
         _lastStablePosition;
 
-    private readonly bool _isTiered,
-        _isIncomplete;
-
-    internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions, LogGeneration generation)
+    internal LogView(LogLayout layout, in LogOffsets offsets, in LogPositions positions)
     {
-        Generation = generation;
-        Segments = segments;
-        LogStartOffset = offsets.LogStart;
+        Layout = layout;
         LogEndOffset = offsets.LogEnd;
         HighWatermark = offsets.HighWatermark;
         LastStableOffset = offsets.LastStable;
-        FirstDirtyOffset = offsets.FirstDirty;
-        Epochs = epochs;
-        _isTiered = offsets.IsTiered;
-        _isIncomplete = offsets.IsIncomplete;
         _endPosition = positions.End;
         _highWatermarkPosition = positions.HighWatermark;
         _lastStablePosition = positions.LastStable;
     }
 
-    /// <summary>Creates the final view of a closed log.</summary>
-    private LogView(LogView open)
-        : this(
-            open.Segments,
-            new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset)
-            {
-                IsTiered = open._isTiered,
-                IsIncomplete = open._isIncomplete,
-            },
-            open.Epochs,
-            new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition),
-            open.Generation
-        ) => IsClosed = true;
+    /// <summary>The number of the publication, which wraps around.</summary>
+    internal int Number { get; init; }
+
+    /// <summary>The part that consecutive views share.</summary>
+    internal LogLayout Layout { get; init; }
 
     /// <summary>Whether this is the final view of a closed or abandoned log. Reads return KAFKA_STORAGE_ERROR.</summary>
-    public bool IsClosed { get; }
+    public bool IsClosed => Layout.IsClosed;
 
     /// <summary>Identifies the truncations that precede this view, and shows whether another has begun.</summary>
-    public LogGeneration Generation { get; }
+    public LogGeneration Generation => Layout.Generation;
 
     /// <summary>The segments in offset order. The last is the active segment.</summary>
-    internal Segment[] Segments { get; }
+    internal Segment[] Segments => Layout.Segments;
 
     /// <summary>The base offset of the first segment, which can be below or above <see cref="LogStartOffset"/>.</summary>
     public long FirstSegmentOffset => Segments[0].BaseOffset;
@@ -67,16 +52,16 @@ public sealed class LogView
     public long ActiveSegmentOffset => Segments[^1].BaseOffset;
 
     /// <summary>The first offset that may be read, wherever its record is stored. Clients and followers see this offset.</summary>
-    public long LogStartOffset { get; }
+    public long LogStartOffset => Layout.LogStartOffset;
 
     /// <summary>
     /// The first offset that the segments of this view cover. From here on, an offset without a record has none anywhere. It equals
     /// <see cref="LogStartOffset"/> unless earlier records are stored remotely.
     /// </summary>
-    public long LocalLogStartOffset => _isTiered ? Math.Max(LogStartOffset, FirstSegmentOffset) : LogStartOffset;
+    public long LocalLogStartOffset => Layout.IsTiered ? Math.Max(LogStartOffset, FirstSegmentOffset) : LogStartOffset;
 
     /// <summary>Whether some records of the log exist only in tiered storage.</summary>
-    public bool HasRemotePrefix => _isTiered && LogStartOffset < FirstSegmentOffset;
+    public bool HasRemotePrefix => Layout.IsTiered && LogStartOffset < FirstSegmentOffset;
 
     /// <summary>Whether the log has <see cref="PartitionLog.Missing"/> records.</summary>
     public bool HasMissingRecords => Array.Exists(Segments, segment => segment.MissingBefore is not null);
@@ -94,10 +79,10 @@ public sealed class LogView
     /// The offset at which compaction resumes, or -1 if unknown. No key appears twice below this offset. The offset can be outside the
     /// log's range.
     /// </summary>
-    public long FirstDirtyOffset { get; }
+    public long FirstDirtyOffset => Layout.FirstDirtyOffset;
 
     /// <summary>The leader epoch history.</summary>
-    public LeaderEpochs Epochs { get; }
+    public LeaderEpochs Epochs => Layout.Epochs;
 
     /// <summary>The total size of all segments.</summary>
     public long SizeBytes
@@ -116,7 +101,7 @@ public sealed class LogView
 
     /// <summary>Returns the offsets and sizes of all segments but the active one, in order. The end offsets are exclusive.</summary>
     public (long BaseOffset, long EndOffset, int SizeBytes)[] ListSealedSegments() =>
-        [.. Segments[..^1].Select((segment, index) => (segment.BaseOffset, GetNextOffset(index), segment.SizeBytes))];
+        [.. Segments.Zip(Segments.Skip(1), (segment, next) => (segment.BaseOffset, next.BaseOffset, segment.SizeBytes))];
 
     /// <summary>Returns the end offset of the last sealed segment that has no timestamp after the given one, or 0.</summary>
     /// <exception cref="IOException">A time index, which is loaded on its first use after a restart, cannot be read.</exception>
@@ -162,12 +147,13 @@ public sealed class LogView
     /// Returns as many complete batches as fit in <paramref name="maxBytes"/>, starting with the batch that contains
     /// <paramref name="fetchOffset"/>. To avoid a file read, the slice ends at an indexed batch boundary, so it can fall short of the size
     /// limit by up to one index interval. With <paramref name="minOneBatch"/>, the first batch is returned even if it exceeds the size
-    /// limit. May read batch headers. Allocates only to load a sealed segment's index on first use.
+    /// limit. May read batch headers, preferably from <paramref name="cache"/>. Without one, allocates only to load a sealed segment's
+    /// index on first use.
     /// </summary>
     /// <exception cref="IOException">The disk failed, or the segment is corrupt.</exception>
-    public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch)
+    public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, ISegmentCache? cache = null)
     {
-        var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, out var slice);
+        var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache, out var slice);
         Check.That(found);
         return slice;
     }
@@ -177,7 +163,7 @@ public sealed class LogView
     /// cache. Recently written data is assumed to be cached.
     /// </summary>
     public bool TrySlice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, out LogSlice slice) =>
-        TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: false, out slice);
+        TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: false, cache: null, out slice);
 
     /// <summary>
     /// Returns whether the fetch offset is in an earlier segment than the read limit. Such a reader is catching up, and its response never
@@ -232,7 +218,18 @@ public sealed class LogView
     /// </summary>
     public IReadOnlyList<AbortedTransaction> GetAbortedTransactions(long from, long to) => FindAborted(FindSegmentIndex(from), from, to);
 
-    internal LogView AsClosed() => new(this);
+    public static bool operator ==(LogView left, LogView right) => left.Equals(right);
+
+    public static bool operator !=(LogView left, LogView right) => !left.Equals(right);
+
+    /// <inheritdoc/>
+    public bool Equals(LogView other) => Number == other.Number && ReferenceEquals(Layout, other.Layout);
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => obj is LogView other && Equals(other);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Number;
 
     /// <summary>
     /// Returns the base offset of the batch that contains the log start offset. As in Kafka, that is the last stable offset if an undecided
@@ -306,9 +303,17 @@ public sealed class LogView
         return found ?? [];
     }
 
-    private bool TryFind(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, bool mayWait, out LogSlice slice)
+    private bool TryFind(
+        long fetchOffset,
+        int maxBytes,
+        ReadLimit limit,
+        bool minOneBatch,
+        bool mayWait,
+        ISegmentCache? cache,
+        out LogSlice slice
+    )
     {
-        if (_isTiered && IsMissingFromStart(fetchOffset))
+        if (Layout.IsTiered && IsMissingFromStart(fetchOffset))
         {
             slice = LogSlice.Failed(ErrorCode.KafkaStorageError);
             return true;
@@ -361,7 +366,8 @@ public sealed class LogView
                     return false;
                 }
 
-                var found = FindRange(index, fetchOffset, limit);
+                var headers = cache?.GetSource(new SliceOrigin(Segments[index], GetEndPosition(index)), lease.Data);
+                var found = FindRange(index, fetchOffset, limit, headers);
                 if (found.Start < found.End)
                 {
                     slice = CreateSlice(found, maxBytes, minOneBatch);
@@ -369,7 +375,7 @@ public sealed class LogView
                     // The residency check above has covered the end of the slice, unless its only batch exceeds the size limit.
                     if (
                         (mayWait || limit == ReadLimit.LogEnd)
-                        && !TryVerifyEnd(found, slice.Bytes, mayWait || slice.Bytes.Length <= maxBytes)
+                        && !TryVerifyEnd(found, slice.Bytes, mayWait || slice.Bytes.Length <= maxBytes, headers)
                     )
                     {
                         slice = LogSlice.Empty(fetchOffset);
@@ -392,7 +398,7 @@ public sealed class LogView
         return true;
     }
 
-    private bool IsMissingBefore(Segment segment) => segment.MissingBefore is not null || (_isIncomplete && segment.FollowsRestored);
+    private bool IsMissingBefore(Segment segment) => segment.MissingBefore is not null || (Layout.IsIncomplete && segment.FollowsRestored);
 
     // The lost segments may not have been uploaded.
     private bool IsMissingFromStart(long offset) =>
@@ -400,17 +406,17 @@ public sealed class LogView
 
     // A reader continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a corrupt one
     // would make it skip intact records. A reader at the end of the log has nothing to skip, and cached reads are not verified.
-    private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait) =>
+    private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait, IByteSource? headers) =>
         bytes.IsEmpty
         || (bytes.End == range.End && range.Index == Segments.Length - 1)
-        || Segments[range.Index].TryVerifyLastBatch(bytes.Position, bytes.End, range.End, GetNextOffset(range.Index), mayWait);
+        || Segments[range.Index].TryVerifyLastBatch(bytes.Position, bytes.End, range.End, GetNextOffset(range.Index), mayWait, headers);
 
     /// <summary>Returns the readable byte range within one segment.</summary>
-    private Range FindRange(int index, long fetchOffset, ReadLimit limit)
+    private Range FindRange(int index, long fetchOffset, ReadLimit limit, IByteSource? headers)
     {
         var upper = GetOffset(limit);
         var end = LimitPositionIn(index, upper, limit);
-        var start = Segments[index].FindReadPosition(fetchOffset, end);
+        var start = Segments[index].FindReadPosition(fetchOffset, end, headers);
         return new Range(index, start, end, Math.Min(upper, GetNextOffset(index)));
     }
 

@@ -26,13 +26,13 @@ namespace Barnabas.Log;
 public sealed class PartitionLog
 {
     /// <summary>The size of this object, for <see cref="CpuCache"/>.</summary>
-    public const int PrefetchBytes = 192;
+    public const int PrefetchBytes = 288;
 
     // The ranges to prefetch. The first three include the objects that their constructors create.
     private const int WriterBytes = 320;
     private const int BacklogBytes = 128;
     private const int ProducersBytes = 192;
-    private const int ViewBytes = 64;
+    private const int LayoutBytes = 64;
     private const int SegmentBytes = 128;
 
     private readonly IDisk _disk;
@@ -40,7 +40,7 @@ public sealed class PartitionLog
     private readonly SegmentWriter _writer;
     private ProducerStates _producers;
     private LeaderEpochs _epochs;
-    private LogView _view;
+    private PublishedView _view;
     private long _logStart,
         _logEnd,
         _writtenEnd,
@@ -73,7 +73,7 @@ public sealed class PartitionLog
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         FindMissing();
-        _view = CreateView();
+        RefreshView();
         _holeOffset = loaded.HoleOffset ?? -1;
         HasLostEnd = loaded.LostEnd is not null;
         Origin = loaded.Origin;
@@ -100,7 +100,7 @@ public sealed class PartitionLog
     }
 
     /// <summary>The most recently published view. Thread-safe.</summary>
-    public LogView View => Volatile.Read(ref _view);
+    public LogView View => _view.Read();
 
     /// <summary>The offset of the next record, counting staged batches.</summary>
     public long LogEndOffset => _logEnd;
@@ -256,7 +256,7 @@ public sealed class PartitionLog
                 CpuCache.Prefetch(Compaction, 0);
                 CpuCache.Prefetch(_producers, ProducersBytes);
                 CpuCache.Prefetch(_epochs, 0);
-                CpuCache.Prefetch(_view, ViewBytes);
+                CpuCache.Prefetch(View.Layout, LayoutBytes);
                 break;
             case 1:
                 CpuCache.Prefetch(Active, SegmentBytes);
@@ -429,15 +429,14 @@ public sealed class PartitionLog
         _highWatermark = highWatermark;
         ApplyTiering();
         MoveLogStart(Math.Max(_logStart, Math.Min(leaderLogStartOffset, highWatermark)));
-        if (_logEnd != _view.LogEndOffset)
+        if (_logEnd != View.LogEndOffset)
         {
             Active.Mark(_logEnd);
         }
 
         _producers.Transactions.OnHighWatermark(highWatermark);
-        var view = CreateView();
-        Volatile.Write(ref _view, view);
-        return view;
+        RefreshView();
+        return View;
     }
 
     /// <summary>Starts a leader epoch at the log end offset. The entry becomes durable with the next flush.</summary>
@@ -457,7 +456,7 @@ public sealed class PartitionLog
         if (offset > _logStart)
         {
             MoveLogStart(offset);
-            Volatile.Write(ref _view, CreateView());
+            RefreshView();
         }
 
         return ErrorCode.None;
@@ -571,7 +570,7 @@ public sealed class PartitionLog
         if (Active.SizeBytes > 0)
         {
             RunOrFail(() => _writer.Roll(_logEnd, _producers, Config, nowMs));
-            Volatile.Write(ref _view, CreateView());
+            RefreshView();
         }
     }
 
@@ -600,7 +599,7 @@ public sealed class PartitionLog
             MoveLogStartToFirstSegment();
         }
 
-        Volatile.Write(ref _view, CreateView());
+        RefreshView();
         return new DeleteJob(_disk, DirectoryPath, deleted, _backlog.Take(null, Active.BaseOffset, _generation, _epochs));
     }
 
@@ -738,7 +737,7 @@ public sealed class PartitionLog
     {
         _hasFailedWrite = true;
         // The closed view is published first, so that a reader with a stale view finds it on retry.
-        Volatile.Write(ref _view, _view.AsClosed());
+        _view.Write(View with { Layout = View.Layout with { IsClosed = true } });
         _writer.Close();
     }
 
@@ -865,16 +864,17 @@ public sealed class PartitionLog
         _epochs = epochs;
     }
 
-    private LogView CreateView()
+    // Consecutive views share a layout, so that publishing one allocates nothing.
+    private LogLayout GetLayout()
     {
-        var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
-        var stable = Math.Min(_highWatermark, undecided >= _logStart ? undecided : FindStableOffsetAtLogStart());
-        var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset)
-        {
-            IsTiered = _isTiered,
-            IsIncomplete = Missing is not null,
-        };
-        return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets), _generation);
+        var (segments, firstDirty, isIncomplete) = (_writer.Segments, Compaction.FirstDirtyOffset, Missing is not null);
+        return
+            View.Layout is { IsClosed: false } last
+            && (last.Segments, last.Epochs, last.Generation) == (segments, _epochs, _generation)
+            && (last.LogStartOffset, last.FirstDirtyOffset, last.IsTiered, last.IsIncomplete)
+                == (_logStart, firstDirty, _isTiered, isIncomplete)
+            ? last
+            : new LogLayout(segments, _epochs, _generation, _logStart, firstDirty) { IsTiered = _isTiered, IsIncomplete = isIncomplete };
     }
 
     private long FindStableOffsetAtLogStart()
@@ -883,10 +883,10 @@ public sealed class PartitionLog
         {
             return LogView.FindStartBatchOffset(_writer.Segments, _logStart, _isTiered);
         }
-        catch (ResourceExhaustedException) when (_view is not null)
+        catch (ResourceExhaustedException) when (View.Layout is not null)
         {
             // The log has already changed, so its view must not fail. No record is readable below either offset.
-            return Math.Min(_view.LastStableOffset, _logStart);
+            return Math.Min(View.LastStableOffset, _logStart);
         }
     }
 
@@ -905,7 +905,7 @@ public sealed class PartitionLog
             RunOrFail(() => _interrupted?.Run());
             _interrupted = null;
         }
-        catch (ResourceExhaustedException) when (_view.Segments != _writer.Segments)
+        catch (ResourceExhaustedException) when (View.Segments != _writer.Segments)
         {
             // A reader that finds a released segment retries until there is a newer view.
             RefreshView();
@@ -926,8 +926,14 @@ public sealed class PartitionLog
         }
     }
 
-    /// <summary>Publishes a view after a change other than an append.</summary>
-    internal void RefreshView() => Volatile.Write(ref _view, CreateView());
+    /// <summary>Publishes a view of the current state.</summary>
+    internal void RefreshView()
+    {
+        var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
+        var stable = Math.Min(_highWatermark, undecided >= _logStart ? undecided : FindStableOffsetAtLogStart());
+        var offsets = new LogOffsets(_writtenEnd, _highWatermark, stable);
+        _view.Write(new LogView(GetLayout(), offsets, LogPositions.Find(Active, offsets)));
+    }
 
     private AppendResult Rejected(ErrorCode error) => AppendResult.Rejected(error, _logStart);
 }

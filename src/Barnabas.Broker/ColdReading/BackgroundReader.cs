@@ -26,7 +26,7 @@ internal sealed class BackgroundReader(ColdReads cold)
         LogSlice slice;
         do
         {
-            result = Read(replica, replica.View, range, LoadIntoPageCache, out slice, out _);
+            result = Read(replica, replica.View, range, cache: null, LoadIntoPageCache, out slice, out _);
         } while (result.Status == ReadStatus.Stale);
 
         slice.Bytes.Release();
@@ -42,7 +42,7 @@ internal sealed class BackgroundReader(ColdReads cold)
     /// </summary>
     public ReadResult Read(Replica replica, LogView view, ReadRange range, out LogSlice slice, out List<ColdBlock>? blocks)
     {
-        return Read(replica, view, range, Load, out slice, out blocks);
+        return Read(replica, view, range, cold.Blocks, Load, out slice, out blocks);
 
         // Finding the slice may have loaded it from the disk, so a cached one is verified too.
         List<ColdBlock>? Load(LogSlice found, BatchVerifier verifier) =>
@@ -65,6 +65,7 @@ internal sealed class BackgroundReader(ColdReads cold)
         Replica replica,
         LogView view,
         ReadRange range,
+        ISegmentCache? cache,
         Func<LogSlice, BatchVerifier, List<ColdBlock>?> load,
         out LogSlice slice,
         out List<ColdBlock>? blocks
@@ -73,7 +74,7 @@ internal sealed class BackgroundReader(ColdReads cold)
         for (var isRepeated = false; ; isRepeated = true)
         {
             blocks = null;
-            var result = PartitionReader.Read(replica, view, range, mayBlock: true, out slice);
+            var result = PartitionReader.Read(replica, view, range, mayBlock: true, out slice, cache);
             if (result.Status != ReadStatus.Completed || slice.Bytes.IsEmpty || slice.IsRemote)
             {
                 return result;

@@ -11,7 +11,7 @@ namespace Barnabas.Broker.ColdReading;
 /// memory is needed, so that consumers at nearly the same offset share one disk read. The cache only assigns blocks; it never reads.
 /// Thread-safe.
 /// </summary>
-internal sealed class ColdBlockCache
+internal sealed class ColdBlockCache : ISegmentCache
 {
     /// <summary>The maximum size of a block. A block never crosses a multiple of this size, which keeps disk reads aligned.</summary>
     public const int BlockBytes = 1 << 20;
@@ -124,6 +124,20 @@ internal sealed class ColdBlockCache
             }
 
             return added;
+        }
+    }
+
+    /// <inheritdoc/>
+    public IByteSource GetSource(in SliceOrigin origin, IDiskFile file) => new ColdSegment(this, origin, file);
+
+    /// <summary>Returns the block that covers a position, with a reference for the caller, or null. This does not count as a use.</summary>
+    public ColdBlock? TryPeek(in SliceOrigin origin, int position)
+    {
+        lock (_blocks)
+        {
+            var block = Find(origin, position);
+            block?.References += 1;
+            return block;
         }
     }
 

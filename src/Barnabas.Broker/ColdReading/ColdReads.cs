@@ -4,7 +4,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Quotas;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Segments;
-using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.ColdReading;
 
@@ -95,7 +94,7 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
         var window = Math.Min(origin.SegmentEnd - slice.End, Math.Clamp(slice.Length, ColdBlockCache.BlockBytes, MaxResponseBytes));
         if (Blocks.AddReadAhead(origin, slice.End, slice.End + window) is { Count: > 0 } ahead)
         {
-            _readAheadLoops.Post(new ActionTask(() => ReadAhead(slice.Lease, slice.End, ahead)));
+            _readAheadLoops.Post(new ActionTask(() => ReadAhead(slice.Lease, ahead)));
         }
 
         return blocks;
@@ -103,7 +102,7 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
 
     private static int CountBlocks(long bytes, int limit) => (int)Math.Clamp(bytes / ColdBlockCache.BlockBytes, MinBlocks, limit);
 
-    private static void ReadAhead(SegmentLease lease, int nextBatchPosition, List<ColdBlock> blocks)
+    private static void ReadAhead(SegmentLease lease, List<ColdBlock> blocks)
     {
         // A queued task holds no lease, so that it does not keep a deleted or closed segment open.
         var isOpen = lease.TryRetain();
@@ -112,9 +111,6 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
             if (isOpen)
             {
                 blocks.ForEach(block => block.Load(lease.Data));
-
-                // The next fetch finds its position by reading this header from the file, which then does not wait for the disk.
-                lease.Data.Read(stackalloc byte[RecordBatchHeader.HeaderBytes], nextBatchPosition);
             }
         }
         catch (IOException)

@@ -30,7 +30,7 @@ public sealed class Replica
     // The ranges to prefetch: a replica's references, which precede its other fields; the replica with the objects that its constructor
     // creates; and its state.
     private const int ReferenceBytes = 128;
-    private const int BytesWithParts = 736;
+    private const int BytesWithParts = 784;
     private const int StateBytes = 64;
 
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
@@ -46,6 +46,7 @@ public sealed class Replica
     private LogView _publishedView;
     private long _highWatermark;
     private long _writtenEnd;
+    private int _changePeriod;
     private bool _touched;
     private bool _hasEnded;
     private volatile int _suspensions;
@@ -520,7 +521,7 @@ public sealed class Replica
                 {
                     Shard.Health.OnResourceExhausted(exhaustion);
                 }
-                else if (_failure is null && (view is null || View.ContainsAllSegments(view)))
+                else if (_failure is null && (view is null || View.ContainsAllSegments(view.Value)))
                 {
                     Shard.OnReadFailure(this, error);
                     if (error is CorruptLogException or MalformedException or FileNotFoundException)
@@ -806,6 +807,7 @@ public sealed class Replica
         if (!_touched)
         {
             _touched = true;
+            ChangedObjects.Add(ref _changePeriod);
             Shard.OnTouched(this);
         }
     }

@@ -32,15 +32,22 @@ public static class PartitionReader
 
     /// <summary>
     /// Finds batches in a view of the replica. The slice is valid only if the read has completed, and the caller must then release its
-    /// bytes. Reading cached records allocates nothing.
+    /// bytes. Reading cached records allocates nothing. A read that may block takes batch headers from <paramref name="cache"/>.
     /// </summary>
-    public static ReadResult Read(Replica replica, LogView view, in ReadRange range, bool mayBlock, out LogSlice slice)
+    public static ReadResult Read(
+        Replica replica,
+        LogView view,
+        in ReadRange range,
+        bool mayBlock,
+        out LogSlice slice,
+        ISegmentCache? cache = null
+    )
     {
         try
         {
             if (mayBlock)
             {
-                slice = view.Slice(range.Offset, range.MaxBytes, range.Limit, range.MinOneBatch);
+                slice = view.Slice(range.Offset, range.MaxBytes, range.Limit, range.MinOneBatch, cache);
             }
             else if (!view.TrySlice(range.Offset, range.MaxBytes, range.Limit, range.MinOneBatch, out slice))
             {

@@ -9,7 +9,7 @@ namespace Barnabas.Log.Batches;
 /// </summary>
 internal ref struct BatchScan
 {
-    private readonly IDiskFile _data;
+    private readonly IByteSource _data;
     private readonly Span<byte> _buffer;
     private readonly ReadOnlySpan<CorruptRange> _corruptRanges;
     private readonly int _end;
@@ -21,7 +21,7 @@ internal ref struct BatchScan
     /// Starts at <paramref name="position"/>, which must be the first byte of a batch, and stops at <paramref name="end"/>. Known corrupt
     /// ranges are skipped.
     /// </summary>
-    internal BatchScan(IDiskFile data, int position, int end, Span<byte> buffer, ReadOnlySpan<CorruptRange> corruptRanges = default)
+    internal BatchScan(IByteSource data, int position, int end, Span<byte> buffer, ReadOnlySpan<CorruptRange> corruptRanges = default)
     {
         _corruptRanges = corruptRanges;
         _data = data;

@@ -266,15 +266,15 @@ internal sealed class Segment
     /// starts before that position. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
     internal int FindPosition(long offset, int end, bool mayRead) =>
-        TryFindPosition(offset, end, mayRead, checksOrder: false) is var position and not Unreachable ? position : end;
+        TryFindPosition(offset, end, mayRead, checksOrder: false, headers: null) is var position and not Unreachable ? position : end;
 
     /// <summary>
     /// Like <see cref="FindPosition"/>, for a reader, which must not take invalid bytes for the end of the segment and skip the records
-    /// after them.
+    /// after them. The header of an indexed batch comes from <paramref name="headers"/>, if that is given.
     /// </summary>
     /// <exception cref="CorruptLogException">The batches before the offset are invalid.</exception>
-    internal int FindReadPosition(long offset, int end) =>
-        TryFindPosition(offset, end, mayRead: true, checksOrder: true) is var position and not Unreachable
+    internal int FindReadPosition(long offset, int end, IByteSource? headers = null) =>
+        TryFindPosition(offset, end, mayRead: true, checksOrder: true, headers) is var position and not Unreachable
             ? position
             : throw new CorruptLogException($"{GetPath(SegmentNames.Data)} is corrupt or too short at or before offset {offset}");
 
@@ -287,7 +287,7 @@ internal sealed class Segment
         }
     }
 
-    private int TryFindPosition(long offset, int end, bool mayRead, bool checksOrder)
+    private int TryFindPosition(long offset, int end, bool mayRead, bool checksOrder, IByteSource? headers)
     {
         if (offset <= BaseOffset)
         {
@@ -299,7 +299,7 @@ internal sealed class Segment
             return marked;
         }
 
-        return mayRead ? ScanForPosition(offset, end, checksOrder) : -1;
+        return mayRead ? ScanForPosition(offset, end, checksOrder, headers ?? Data) : -1;
     }
 
     /// <summary>
@@ -314,10 +314,10 @@ internal sealed class Segment
 
     /// <summary>
     /// Verifies that the last batch between two boundaries ends before the next batch, and before <paramref name="nextOffset"/>. Without
-    /// <paramref name="mayWait"/>, returns false if that would wait for the disk.
+    /// <paramref name="mayWait"/>, returns false if that would wait for the disk. It reads <paramref name="headers"/>, if that is given.
     /// </summary>
     /// <exception cref="CorruptLogException">The offsets are out of order.</exception>
-    internal bool TryVerifyLastBatch(int start, int boundary, int end, long nextOffset, bool mayWait)
+    internal bool TryVerifyLastBatch(int start, int boundary, int end, long nextOffset, bool mayWait, IByteSource? headers)
     {
         Span<byte> buffer = stackalloc byte[4096 + StoredBatch.HeaderBytes];
         var from = Math.Max(start, Offsets.FindLastPosition(start, boundary - 1));
@@ -326,7 +326,7 @@ internal sealed class Segment
             return false;
         }
 
-        var scan = Scan(from, end, buffer);
+        var scan = new BatchScan(headers ?? Data, from, end, buffer, CorruptRanges);
         for (var lastOffset = -1L; scan.NextPosition <= boundary && scan.MoveNext(out var batch); lastOffset = batch.LastOffset)
         {
             if (batch.BaseOffset <= lastOffset || (scan.Position < boundary && batch.LastOffset >= nextOffset))
@@ -394,7 +394,7 @@ internal sealed class Segment
     private CorruptLogException CreateInvalidBatchException(int position) =>
         new($"{GetPath(SegmentNames.Data)}: no valid batch at byte {position}");
 
-    private int ScanForPosition(long offset, int end, bool checksOrder)
+    private int ScanForPosition(long offset, int end, bool checksOrder, IByteSource headers)
     {
         var relative = offset - BaseOffset;
         if (relative > int.MaxValue)
@@ -407,7 +407,7 @@ internal sealed class Segment
         if (atOrAfter >= 0 && atOrAfter < end)
         {
             // Slices end at indexed batch boundaries, so the next fetch usually starts at an indexed batch.
-            var probe = new BatchScan(Data, atOrAfter, end, buffer[..StoredBatch.HeaderBytes]);
+            var probe = new BatchScan(headers, atOrAfter, end, buffer[..StoredBatch.HeaderBytes]);
             if (probe.MoveNext(out var batch) && batch.BaseOffset <= offset && batch.LastOffset >= offset)
             {
                 return atOrAfter;

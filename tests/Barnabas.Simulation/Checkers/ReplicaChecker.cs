@@ -49,7 +49,7 @@ internal sealed class ReplicaChecker
     {
         var view = Replica.View;
         var epoch = Replica.State.LeaderEpoch;
-        if (ReferenceEquals(view, _lastView) || view.IsClosed)
+        if (view == _lastView || view.IsClosed)
         {
             return;
         }

@@ -17,7 +17,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     public const string FollowerTruncated = "follower truncation",
         LeaderLostInFlight = "leader lost with records in flight",
         CoordinatorMoved = "group coordinator moved";
-    private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
+    private readonly Dictionary<Replica, (LogView? View, ReplicaState State)> _seen = [];
     private readonly Dictionary<(Uuid TopicId, int Partition), ObservedPartition> _partitions = [];
     private readonly Dictionary<int, int> _controllers = [];
 
@@ -57,7 +57,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         foreach (var replica in node.Replicas)
         {
             var (view, state, before) = (replica.View, replica.State, _seen.GetValueOrDefault(replica));
-            if (!view.IsClosed && !(ReferenceEquals(view, before.View) && ReferenceEquals(state, before.State)))
+            if (!view.IsClosed && !(view == before.View && ReferenceEquals(state, before.State)))
             {
                 _seen[replica] = (view, state);
                 host.Disk.IsInspected = true;
@@ -85,7 +85,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
         if (view.LogEndOffset < before?.LogEndOffset)
         {
-            world.Log($"node {node} truncates {partition} from {Describe(before)} to {Describe(view)}");
+            world.Log($"node {node} truncates {partition} from {Describe(before.Value)} to {Describe(view)}");
         }
 
         if (IsTopicTruncated && world.Topics.Contains(partition.Topic))
@@ -99,7 +99,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         // or if a restarted leader has not committed it again.
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= from
-                || (!state.IsLeader && before!.LogStartOffset == before.LogEndOffset && view.FirstSegmentOffset < before.LogStartOffset),
+                || (!state.IsLeader && before?.LogStartOffset == before?.LogEndOffset && view.FirstSegmentOffset < before?.LogStartOffset),
             $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}"
         );
 

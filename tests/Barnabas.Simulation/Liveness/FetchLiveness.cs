@@ -82,10 +82,10 @@ internal sealed class FetchLiveness
         {
             null => "no replica",
             _ when !IsServed(partition.Replica, partition.CurrentLeaderEpoch, context) => "an error",
-            var view when partition.WaitOffset < view.GetOffset(context.Limit) => "records",
-            var view when partition.FetchOffset > view.LogEndOffset => "a truncated log",
-            var view when partition.SentHighWatermark != view.HighWatermark && !partition.HasPendingHighWatermark => "a new high watermark",
-            var view when partition.SentLogStartOffset != view.LogStartOffset => "a new log start offset",
+            { } view when partition.WaitOffset < view.GetOffset(context.Limit) => "records",
+            { } view when partition.FetchOffset > view.LogEndOffset => "a truncated log",
+            { } view when partition.SentHighWatermark != view.HighWatermark && !partition.HasPendingHighWatermark => "a new high watermark",
+            { } view when partition.SentLogStartOffset != view.LogStartOffset => "a new log start offset",
             _ => null,
         };
 

@@ -24,7 +24,7 @@ internal sealed class ReplicationChecker(ReplicationWorld world, ReplicaNode nod
             return;
         }
 
-        if (!ReferenceEquals(view, _lastView))
+        if (view != _lastView)
         {
             VerifyView(view);
         }

@@ -28,7 +28,7 @@ public sealed class LogFaultTests
         disk.FailAt = disk.Changes + 1;
         Assert.Throws<IOException>(() => fixture.Append(2));
         Assert.True(fixture.Log.IsFailed);
-        Assert.Same(published, fixture.Log.View);
+        Assert.Equal(published, fixture.Log.View);
         Assert.Equal(3, LogFixture.ReadAll(fixture.Log.View, 0).Sum(h => h.RecordCount));
         disk.FailAt = int.MaxValue;
         Assert.Equal(ErrorCode.KafkaStorageError, StageOnly(fixture.Log));

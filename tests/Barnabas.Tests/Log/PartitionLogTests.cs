@@ -131,7 +131,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Fact]
-    public void Append_allocates_only_the_published_view()
+    public void Append_allocates_only_for_index_growth()
     {
         var batch = LogFixture.Batch(
             1,
@@ -157,7 +157,7 @@ public sealed class PartitionLogTests : IDisposable
         }
 
         var perTurn = (GC.GetAllocatedBytesForCurrentThread() - before) / Turns;
-        Assert.InRange(perTurn, 1, 128); // This allows for the 80-byte view and occasional index growth.
+        Assert.InRange(perTurn, 0, 8); // The smallest object has 24 bytes.
         lease.Release();
 
         void Turn(int sequence)

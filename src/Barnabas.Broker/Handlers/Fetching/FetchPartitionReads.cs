@@ -229,7 +229,7 @@ internal sealed class FetchPartitionReads
         {
             if (_reads[i].Status == ReadStatus.Completed)
             {
-                _requested[i].OnGapFound(_reads[i].View!.GetOffset(_context.Limit));
+                _requested[i].OnGapFound(_reads[i].View!.Value.GetOffset(_context.Limit));
             }
         }
 
@@ -409,7 +409,7 @@ internal sealed class FetchPartitionReads
         {
             // Clients retry a storage error without limit, which helps only if the cause is temporary or another broker takes over.
             read.Error =
-                result.Cause is CorruptLogException && !read.View.Generation.HasEnded
+                result.Cause is CorruptLogException && !read.View.Value.Generation.HasEnded
                     ? PartitionReader.GetCorruptionError(replica)
                     : result.Error;
             read.View = null;
@@ -496,6 +496,6 @@ internal sealed class FetchPartitionReads
         || read.RecordBytes > 0
         || read.Diverging is not null
         || read.PreferredReadReplica is not null
-        || read.View!.LogStartOffset != partition.SentLogStartOffset
-        || (!DefersHighWatermarks && read.View.HighWatermark != partition.SentHighWatermark);
+        || read.View!.Value.LogStartOffset != partition.SentLogStartOffset
+        || (!DefersHighWatermarks && read.View.Value.HighWatermark != partition.SentHighWatermark);
 }

@@ -128,8 +128,7 @@ internal static class FetchResponseEncoder
 
         // Followers have no other use for the last stable offset, so an unknown one shows them that this leader lacks records.
         var isIncomplete = reads.IsFromReplica && partition.Replica is { IsIncomplete: true };
-        var listed =
-            readCommitted && view is not null && !read.Slice.IsTooSmall ? view.ListAborted(read.Slice, partition.FetchOffset) : null;
+        var listed = readCommitted && !read.Slice.IsTooSmall ? view?.ListAborted(read.Slice, partition.FetchOffset) : null;
         var aborted = listed is { Count: > 0 } ? listed.Select(ToResponseEntry).ToArray() : [];
         var isUnknown = read.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
         var recordsPosition = response.WritePartition(
@@ -138,7 +137,7 @@ internal static class FetchResponseEncoder
                 Index = partition.Partition,
                 Error = read.Error,
                 HighWatermark = view?.HighWatermark ?? -1,
-                LastStableOffset = view is null || isIncomplete ? -1 : view.LastStableOffset,
+                LastStableOffset = isIncomplete ? -1 : view?.LastStableOffset ?? -1,
                 LogStartOffset = view?.LogStartOffset ?? -1,
                 DivergingEpoch = read.Diverging?.Epoch ?? -1,
                 DivergingEndOffset = read.Diverging?.StartOffset ?? -1,
@@ -178,7 +177,7 @@ internal static class FetchResponseEncoder
                 records.Position,
                 records.Length,
                 records.Lease,
-                read.View!.Generation.HasEnded ? null : readFailed
+                read.View!.Value.Generation.HasEnded ? null : readFailed
             );
         }
     }

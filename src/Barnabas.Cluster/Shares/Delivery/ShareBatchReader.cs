@@ -39,7 +39,7 @@ internal sealed class ShareBatchReader
     private readonly byte[] _buffer = new byte[BufferBytes];
     private IReadOnlyList<AbortedTransaction> _aborted = [];
     private Replica _replica = null!;
-    private LogView _view = null!;
+    private LogView _view;
     private ReadLimit _limit;
     private FileSlice _window;
     private long _cachedOffset;
@@ -82,7 +82,7 @@ internal sealed class ShareBatchReader
         _window.Release();
         _window = default;
         _replica = null!;
-        _view = null!;
+        _view = default;
         _aborted = [];
     }
 

@@ -21,6 +21,9 @@ internal sealed class ColdDisk : IDisk
     /// <summary>The threads that read a cold segment or opened a file while the disk was cold.</summary>
     public ConcurrentBag<string> BlockedThreads { get; } = [];
 
+    /// <summary>The positions of the segment reads through the page cache.</summary>
+    public ConcurrentBag<long> ReadPositions { get; } = [];
+
     /// <summary>The lengths of the uncached reads.</summary>
     public ConcurrentBag<int> ReadUncached { get; } = [];
 
@@ -83,6 +86,7 @@ internal sealed class ColdDisk : IDisk
         public int Read(Span<byte> buffer, long position)
         {
             disk.RecordAccess(Path);
+            disk.ReadPositions.Add(position);
             return inner.Read(buffer, position);
         }
 

@@ -49,6 +49,36 @@ public sealed class ColdFetchTests
         await TestServer.Until(() => server.ColdReads.Blocks.Count.InUse == 0);
     }
 
+    [Fact]
+    public async Task Only_the_first_cold_fetch_of_a_segment_reads_batch_headers_from_the_file()
+    {
+        var disk = new ColdDisk();
+        await using var server = new PartitionServer(
+            TransportKind.Sockets,
+            1,
+            LogConfig.Default with
+            {
+                SegmentBytes = 4 << 20,
+            },
+            disk: disk
+        );
+        using var client = new TestClient(server.EndPoint);
+        for (var offset = 0; offset < 14; offset++)
+        {
+            client.Call<ProduceResponse>(Produce(1, (0, Batch(new string('x', 300_000)))), 13);
+        }
+
+        disk.IsCold = true;
+        for (var offset = 0; offset < 12; offset += 2)
+        {
+            var request = PartitionServer.Fetch(maxWaitMs: 0, (0, offset));
+            request.Topics[0].Partitions[0].PartitionMaxBytes = 700_000;
+            disk.ReadPositions.Clear();
+            Assert.Equal(2, Values(client.Call<FetchResponse>(request, 17).Responses[0].Partitions[0].Records!).Count());
+            Assert.Equal(offset > 0, disk.ReadPositions.IsEmpty);
+        }
+    }
+
     [Theory, InlineData(TransportKind.Epoll), InlineData(TransportKind.Sockets)]
     public async Task Records_that_span_several_blocks_arrive_intact_over_TLS(TransportKind kind)
     {

@@ -36,6 +36,19 @@ public sealed class ColdReadsTests : IDisposable
         Assert.Equal((MinBlocks, 0), _reads.Blocks.Count);
     }
 
+    [Theory, InlineData(MiB - 10, 0), InlineData((2 * MiB) - 10, 90), InlineData(3 * MiB, 100)]
+    public void Headers_come_from_the_blocks_as_far_as_these_reach(int position, int bytesFromFile)
+    {
+        // The read-ahead of the second block is still queued.
+        var file = new ColdFile(bytes: 8 * MiB);
+        Assert.True(Fetch(file, 0, MiB));
+        var header = new byte[100];
+        Assert.Equal(header.Length, _reads.Blocks.GetSource(file.Origin, file).Read(header, position));
+        Assert.True(file.Matches(header, position));
+        _host.Pump();
+        Assert.Equal((2L * MiB, bytesFromFile, 0), (file.UncachedBytes, (int)file.CachedBytes, _reads.Blocks.Count.InUse));
+    }
+
     [Fact]
     public void Consumers_at_nearly_the_same_position_share_the_disk_read()
     {
@@ -202,7 +215,7 @@ public sealed class ColdReadsTests : IDisposable
         var held = _reads.Read(file.Slice(0, (MinBlocks - 1) * MiB), file.Origin, new(0, 0))!;
         _host.Pump();
         Assert.False(Fetch(file, 50 * MiB, 2 * MiB));
-        Assert.Equal((2 * MiB, 2 * MiB), (file.PrefetchedBytes, file.CachedBytes - 61));
+        Assert.Equal((2 * MiB, 2 * MiB), (file.PrefetchedBytes, file.CachedBytes));
         Assert.Equal((MinBlocks, MinBlocks - 1), _reads.Blocks.Count);
         held.ForEach(block => block.Release());
         Assert.True(Fetch(file, 60 * MiB, 2 * MiB));

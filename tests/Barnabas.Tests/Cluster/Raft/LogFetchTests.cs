@@ -47,7 +47,7 @@ public sealed class LogFetchTests
 
     private static string Evaluate(long offset, int lastEpoch, long logStart, SnapshotId newest)
     {
-        var log = new LogView([], new LogOffsets(logStart, 118, 118, 118, -1), Epochs.StartingAt(logStart), default, new());
+        var log = new LogView(new LogLayout([], Epochs.StartingAt(logStart), new(), logStart, -1), new LogOffsets(118, 118, 118), default);
         var result = LogFetchValidation.Validate(new LogFetch(4, offset, lastEpoch), log, newest);
         Assert.Equal(result.Continues, result is { Diverging: null, Snapshot: null });
         return result.Diverging is { } end ? $"diverges in {end.Epoch} at {end.StartOffset}"

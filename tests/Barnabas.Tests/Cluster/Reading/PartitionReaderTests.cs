@@ -43,8 +43,9 @@ public sealed class PartitionReaderTests : IDisposable
     {
         TieredViews.HideFirstSegment(_replica, logStart, isTiered);
         Assert.Equal(localStart, _replica.View.LocalLogStartOffset);
-        Assert.Equal(localStart, _replica.View.AsClosed().LocalLogStartOffset);
         Assert.Equal(ReadResult.Completed, Read(localStart, mayBlock: true));
+        _replica.Log.Abandon();
+        Assert.Equal((true, localStart), (_replica.View.IsClosed, _replica.View.LocalLogStartOffset));
     }
 
     [Fact]
@@ -121,7 +122,7 @@ public sealed class PartitionReaderTests : IDisposable
         Assert.True(reads.TryRead());
         var pending = reads.GetResult(0);
         Assert.Equal((ReadStatus.PendingRemote, ErrorCode.None, 0), (pending.Status, pending.Error, pending.RecordBytes));
-        Assert.Same(_replica.View, pending.View);
+        Assert.Equal(_replica.View, pending.View);
         Assert.Equal(other.View.SizeBytes, reads.GetResult(1).RecordBytes);
         reads.Release();
         AssertOnline();

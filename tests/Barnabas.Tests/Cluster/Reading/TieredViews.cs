@@ -20,11 +20,16 @@ internal static class TieredViews
     public static void HideFirstSegment(Replica replica, long logStart = 0, bool isTiered = true)
     {
         var view = replica.View;
-        var offsets = new LogOffsets(logStart, view.LogEndOffset, view.HighWatermark, view.LastStableOffset, -1) { IsTiered = isTiered };
-        var positions = LogPositions.Find(view.Segments[^1], offsets);
-        GetPublishedView(replica.Log) = new LogView(view.Segments[1..], offsets, view.Epochs, positions, view.Generation);
+        var layout = view.Layout with
+        {
+            Segments = view.Segments[1..],
+            LogStartOffset = logStart,
+            FirstDirtyOffset = -1,
+            IsTiered = isTiered,
+        };
+        GetPublishedView(replica.Log).Write(view with { Layout = layout });
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_view")]
-    private static extern ref LogView GetPublishedView(PartitionLog log);
+    private static extern ref PublishedView GetPublishedView(PartitionLog log);
 }

@@ -101,7 +101,7 @@ public sealed class MoveEndTests : IDisposable
 
         // The directory shuts down cleanly, so the next startup trusts its contents.
         Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
-        Assert.True(move.View!.IsClosed);
+        Assert.True(move.View!.Value.IsClosed);
         _fixture.Stop();
         _fixture.Start();
         _fixture.Advance(1);
@@ -366,7 +366,7 @@ public sealed class MoveEndTests : IDisposable
         Assert.Same(move.Source, _fixture.Find());
         Assert.Empty(_fixture.ListDirectory("b"));
         Assert.Equal((1, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
-        Assert.True(move.View!.IsClosed);
+        Assert.True(move.View!.Value.IsClosed);
         Assert.Equal(ErrorCode.None, _fixture.Append());
     }
 

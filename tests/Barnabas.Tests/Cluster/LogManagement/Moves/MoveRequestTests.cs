@@ -208,7 +208,7 @@ public sealed class MoveRequestTests : IDisposable
         _fixture.WithholdsResponses = true;
         _fixture.Start();
         _fixture.Pump();
-        Assert.Equal(2, _fixture.InProgress.Single().View!.LogEndOffset);
+        Assert.Equal(2, _fixture.InProgress.Single().View!.Value.LogEndOffset);
         _fixture.Fill(2);
         _fixture.Respond();
         _fixture.Advance(1);

@@ -252,7 +252,7 @@ internal sealed class MovesFixture : IDisposable
         BytesPerSecond = 1;
         Assert.Equal(ErrorCode.None, RequestMove(to));
         Pump();
-        Assert.True(InProgress.Single().View!.LogEndOffset is > 0 and var end && end < InProgress.Single().Source.View.LogEndOffset);
+        Assert.True(InProgress.Single().View!.Value.LogEndOffset is > 0 and var end && end < InProgress.Single().Source.View.LogEndOffset);
         return InProgress.Single();
     }
 

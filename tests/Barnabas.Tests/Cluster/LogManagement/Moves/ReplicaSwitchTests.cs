@@ -247,7 +247,7 @@ public sealed class ReplicaSwitchTests : IDisposable
         var requests = BeginSwitch();
         _fixture.RequestMove(_fixture.A, "u");
         _fixture.Pump();
-        Assert.Equal(0, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.LogEndOffset);
+        Assert.Equal(0, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.Value.LogEndOffset);
         while (requests.Step())
         {
             _fixture.Pump();
@@ -264,7 +264,7 @@ public sealed class ReplicaSwitchTests : IDisposable
         _fixture.BytesPerSecond = 1;
         _fixture.Respond();
         _fixture.StepUntil(() => move.Source.Switch is not null);
-        Assert.InRange(Leader.View.SizeBytes - move.View!.SizeBytes, 0, LogCopy.DefaultChunkBytes);
+        Assert.InRange(Leader.View.SizeBytes - move.View!.Value.SizeBytes, 0, LogCopy.DefaultChunkBytes);
     }
 
     [Fact]
@@ -390,12 +390,12 @@ public sealed class ReplicaSwitchTests : IDisposable
         for (var chunks = 0; move.Source.Switch is null; chunks++)
         {
             Assert.InRange(chunks, 0, 20);
-            var end = move.View!.LogEndOffset;
+            var end = move.View!.Value.LogEndOffset;
             _fixture.Fill(recordsPerChunk);
-            _fixture.StepUntil(() => move.View.LogEndOffset > end || move.Source.Switch is not null);
+            _fixture.StepUntil(() => move.View!.Value.LogEndOffset > end || move.Source.Switch is not null);
         }
 
-        Assert.Equal(catchesUp, Leader.View.SizeBytes - move.View!.SizeBytes <= LogCopy.DefaultChunkBytes);
+        Assert.Equal(catchesUp, Leader.View.SizeBytes - move.View!.Value.SizeBytes <= LogCopy.DefaultChunkBytes);
         AssertMoves((int)Leader.View.LogEndOffset);
     }
 
@@ -426,7 +426,7 @@ public sealed class ReplicaSwitchTests : IDisposable
     public void Move_can_be_cancelled_until_its_catch_up_is_flushed()
     {
         var move = BeginCatchUp();
-        _fixture.StepUntil(() => move.View!.LogEndOffset == Leader.View.LogEndOffset);
+        _fixture.StepUntil(() => move.View!.Value.LogEndOffset == Leader.View.LogEndOffset);
         move.Cancel();
         _fixture.Advance(1);
         Assert.Null(move.Source.Switch);
@@ -441,7 +441,7 @@ public sealed class ReplicaSwitchTests : IDisposable
         BeginSwitch();
         _fixture.RequestMove(_fixture.A, "u");
         _fixture.Advance(ReplicaSwitch.MaxDurationMs);
-        Assert.Equal(1, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.LogEndOffset);
+        Assert.Equal(1, _fixture.InProgress.Single(move => move.To == _fixture.A).View!.Value.LogEndOffset);
     }
 
     [Fact]
@@ -464,7 +464,7 @@ public sealed class ReplicaSwitchTests : IDisposable
         var move = _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Fill(records);
         _fixture.Respond();
-        _fixture.StepUntil(() => move.View!.LogEndOffset > 0);
+        _fixture.StepUntil(() => move.View!.Value.LogEndOffset > 0);
         return move;
     }
 
