@@ -153,9 +153,17 @@ public readonly struct LogView : IEquatable<LogView>
     /// <exception cref="IOException">The disk failed, or the segment is corrupt.</exception>
     public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, ISegmentCache? cache = null)
     {
-        var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache, out var slice);
-        Check.That(found);
-        return slice;
+        try
+        {
+            var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache, out var slice);
+            Check.That(found);
+            return slice;
+        }
+        catch (IOException) when (cache is not null)
+        {
+            // The cache may have read these bytes wrongly, or may have failed to read others. Only the file decides.
+            return Slice(fetchOffset, maxBytes, limit, minOneBatch);
+        }
     }
 
     /// <summary>
@@ -370,7 +378,7 @@ public readonly struct LogView : IEquatable<LogView>
                 var found = FindRange(index, fetchOffset, limit, headers);
                 if (found.Start < found.End)
                 {
-                    slice = CreateSlice(found, maxBytes, minOneBatch);
+                    slice = CreateSlice(found, maxBytes, minOneBatch, headers);
 
                     // The residency check above has covered the end of the slice, unless its only batch exceeds the size limit.
                     if (
@@ -424,7 +432,7 @@ public readonly struct LogView : IEquatable<LogView>
     /// Creates a slice of the range that respects the size limit and ends before any corrupt range. A non-empty slice takes over the
     /// caller's reference to the segment.
     /// </summary>
-    private LogSlice CreateSlice(in Range range, int maxBytes, bool minOneBatch)
+    private LogSlice CreateSlice(in Range range, int maxBytes, bool minOneBatch, IByteSource? headers)
     {
         var segment = Segments[range.Index];
         var start = range.Start;
@@ -438,11 +446,11 @@ public readonly struct LogView : IEquatable<LogView>
         var limitPosition = (int)Math.Min(end, (long)start + Math.Max(0, maxBytes));
         if (end - start > maxBytes)
         {
-            end = segment.FindBoundary(start, Math.Max(0, maxBytes), end);
+            end = segment.FindBoundary(start, Math.Max(0, maxBytes), end, headers);
             endOffset = -1;
             if (end == start && minOneBatch)
             {
-                end = start + segment.BatchBytesAt(start, range.End);
+                end = start + segment.BatchBytesAt(start, range.End, headers);
             }
         }
 

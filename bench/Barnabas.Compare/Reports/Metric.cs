@@ -17,6 +17,7 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric CpuTime = new("cpu_s", "CPU time", " s") { IsCpuCost = true };
     public static readonly Metric OperationRate = new("operations_per_s", "Operations per second", "", IsHigherBetter: true);
     public static readonly Metric Rate = new("records_per_s", "Records per second", "", IsHigherBetter: true);
+    public static readonly Metric Delivered = new("delivered_per_s", "Records delivered per second", "", IsHigherBetter: null);
     public static readonly Metric P50 = new("p50_ms", "p50 latency", " ms");
     public static readonly Metric P99 = new("p99_ms", "p99 latency", " ms");
     public static readonly Metric MaxLatency = new("max_ms", "Highest latency", " ms");

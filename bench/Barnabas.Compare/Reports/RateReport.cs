@@ -6,29 +6,37 @@ namespace Barnabas.Compare.Reports;
 /// <summary>Plots latency and CPU use against the offered rate, and finds the highest rate with a low latency. Stateless.</summary>
 internal static class RateReport
 {
-    private const int MaxP99Ms = 50;
+    // A round of 20 s that ends one second late delivers this share of its rate.
+    private const double MinDeliveredShare = 0.95;
     private const int Top = 72,
         PanelWidth = 220,
         PanelHeight = 220,
         AxisWidth = 42;
 
-    /// <summary>States the highest rate of each program at which the median round has a p99 below the limit.</summary>
+    /// <summary>States the highest rate of each program at which the median round has a p99 below each limit.</summary>
     public static string DescribeHighestRates(Results results)
     {
-        var figures = Figure.Select(results, OrdinaryCatalog.Rates, Metric.P99);
-        return figures.Length == 0
-            ? "No result is published."
-            : $"| Records per second, with a p99 limit of {MaxP99Ms} ms | Barnabas | Kafka |\n|---|--:|--:|\n"
-                + $"| Highest measured rate below the limit | {DescribeBoth(isBelow: true)} |\n"
-                + $"| Lowest measured rate above the limit | {DescribeBoth(isBelow: false)} |";
-
-        string DescribeBoth(bool isBelow) => $"{Describe(each => each.Barnabas, isBelow)} | {Describe(each => each.Kafka, isBelow)}";
-
-        string Describe(Func<Figure, Samples?> select, bool isBelow)
+        string Describe(string contender, int limitMs)
         {
-            var matching = figures.Where(figure => select(figure) is { } p99 && (p99.Median < MaxP99Ms) == isBelow);
-            return (isBelow ? matching.LastOrDefault() : matching.FirstOrDefault()) is { } found ? $"{GetRate(found):N0}" : "None";
+            var rates = OrdinaryCatalog.Rates;
+            var p99s = Array.ConvertAll(rates, workload => results.Find(workload.Name, contender, Metric.P99));
+            var next = Array.FindLastIndex(p99s, p99 => p99?.Median < limitMs) + 1;
+            var highest = next > 0 ? $"{rates[next - 1].Rate:N0}" : "None";
+            return next == rates.Length ? $"{highest} or more"
+                : p99s[next] is { } missed ? $"{highest} ({Metric.P99.Format(missed)} at {rates[next].Rate:N0})"
+                : $"{highest} (no result at {rates[next].Rate:N0})";
         }
+
+        return string.Join(
+            '\n',
+            [
+                "| Highest offered rate, in records per second (and the p99 at the next) | Barnabas | Kafka |",
+                "|---|--:|--:|",
+                .. from limitMs in (int[])[50, 1000]
+                let ours = Describe(Contender.Barnabas, limitMs)
+                select $"| With a p99 below {limitMs:N0} ms | {ours} | {Describe(Contender.Kafka, limitMs)} |",
+            ]
+        );
     }
 
     /// <summary>Draws one panel for each metric.</summary>
@@ -47,7 +55,12 @@ internal static class RateReport
             Top + PanelHeight + 44,
             [
                 Text(0, 18, Title, bold: true),
-                Text(0, 38, "Points are medians, and vertical lines show the range. The rate and latency axes are logarithmic.", size: 12),
+                Text(
+                    0,
+                    38,
+                    "Points are medians, and vertical lines show the range. A hollow point has delivered less than 95% of the offered rate.",
+                    size: 12
+                ),
                 Legend(Width - 190, 18),
                 .. panels.SelectMany((panel, index) => DrawPanel(panel, (index * Width / panels.Length) + AxisWidth, results)),
             ]
@@ -75,20 +88,25 @@ internal static class RateReport
         var points =
             from figure in Figure.Select(results, rates, panel.Metric)
             from series in GetSeries(figure)
-            group (X: GetX(GetRate(figure)), series.Samples) by series.Color;
+            let rate = ((RateWorkload)figure.Workload).Rate
+            let delivered = results.Find(
+                figure.Workload.Name,
+                series.Color == Blue ? Contender.Barnabas : Contender.Kafka,
+                Metric.Delivered
+            )
+            group (X: GetX(rate), series.Samples, IsBehind: delivered?.Median < rate * MinDeliveredShare) by series.Color;
         foreach (var curve in points)
         {
             var corners = string.Join(' ', curve.Select(point => $"{point.X:0.#},{panel.GetY(point.Samples.Median):0.#}"));
             yield return $"""<polyline points="{corners}" fill="none" stroke="{curve.Key}" stroke-width="2"/>""";
-            foreach (var (x, samples) in curve)
+            foreach (var (x, samples, isBehind) in curve)
             {
                 yield return Line(x, panel.GetY(samples.Min), x, panel.GetY(samples.Max), curve.Key, width: 1);
-                yield return $"""<circle cx="{x:0.#}" cy="{panel.GetY(samples.Median):0.#}" r="3" fill="{curve.Key}"/>""";
+                var (y, fill) = (panel.GetY(samples.Median), isBehind ? "white" : curve.Key);
+                yield return $"""<circle cx="{x:0.#}" cy="{y:0.#}" r="3.5" fill="{fill}" stroke="{curve.Key}"/>""";
             }
         }
     }
-
-    private static int GetRate(Figure figure) => ((RateWorkload)figure.Workload).Rate;
 
     private static string Abbreviate(double value) => value < 1000 ? $"{value}" : $"{value / 1000}k";
 

@@ -1,8 +1,9 @@
 namespace Barnabas.Base.Bytes;
 
 /// <summary>
-/// Counts the replicas and files that have changed since the last garbage collection. The collector scans each old object that has stored
-/// a reference, so its pause grows with this number even if nothing is allocated. Process-wide and thread-safe.
+/// Counts the replicas and files that have changed, so that a garbage collection can start before they become too many. The collector scans
+/// each old object that has stored a reference, so its pause grows with this number even if nothing is allocated.
+/// Process-wide and thread-safe.
 /// </summary>
 public static class ChangedObjects
 {

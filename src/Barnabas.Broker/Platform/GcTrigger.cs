@@ -13,7 +13,7 @@ public static class GcTrigger
     /// <summary>The bytes to allocate between collections.</summary>
     public const long BudgetBytes = 8 << 20;
 
-    /// <summary>The limit of <see cref="ChangedObjects"/> between collections. Each adds 1 to 2 µs to the pause.</summary>
+    /// <summary>The limit of <see cref="ChangedObjects"/> between collections of generation 1. Each adds 1 to 2 µs to the pause.</summary>
     internal const int MaxChangedObjects = 20_000;
 
     // A full collection of a smaller heap is short, and frees memory sooner if it blocks.
@@ -46,8 +46,12 @@ public static class GcTrigger
         }
 
         // Every collection scans a changed object again while it refers to generation 1, so that generation must not accumulate.
+        if (hasManyChanges)
+        {
+            ChangedObjects.Reset();
+        }
+
         // The runtime may decide on a full collection instead, which a blocking call would keep out of the background.
-        ChangedObjects.Reset();
         GC.Collect(hasManyChanges ? 1 : 0, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
         var heapBytes = GC.GetTotalMemory(forceFullCollection: false);
         GCSettings.LatencyMode = heapBytes >= MinBackgroundHeapBytes ? GCLatencyMode.Interactive : GCLatencyMode.Batch;

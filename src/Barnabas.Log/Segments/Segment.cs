@@ -306,10 +306,10 @@ internal sealed class Segment
     /// Returns a batch boundary in (<paramref name="start"/>, <paramref name="start"/> + <paramref name="maxBytes"/>]: the last indexed
     /// one, or else the last found by scanning. Returns <paramref name="start"/> if the first batch is too large.
     /// </summary>
-    internal int FindBoundary(int start, int maxBytes, int end)
+    internal int FindBoundary(int start, int maxBytes, int end, IByteSource? headers)
     {
         var known = Offsets.FindLastPosition(start, start + maxBytes);
-        return known > 0 ? known : ScanToBoundary(start, maxBytes, end);
+        return known > 0 ? known : ScanToBoundary(start, maxBytes, end, headers ?? Data);
     }
 
     /// <summary>
@@ -342,10 +342,10 @@ internal sealed class Segment
     internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, CorruptRanges);
 
     /// <summary>Returns the size of the batch at a position, which must be a batch boundary.</summary>
-    internal int BatchBytesAt(int position, int end)
+    internal int BatchBytesAt(int position, int end, IByteSource? headers)
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
-        var scan = new BatchScan(Data, position, end, buffer);
+        var scan = new BatchScan(headers ?? Data, position, end, buffer);
         return scan.MoveNext(out var batch) ? (int)batch.SizeBytes : throw CreateInvalidBatchException(position);
     }
 
@@ -450,10 +450,10 @@ internal sealed class Segment
         return !scan.HasInvalidBatch && !isOutOfOrder;
     }
 
-    private int ScanToBoundary(int start, int maxBytes, int end)
+    private int ScanToBoundary(int start, int maxBytes, int end, IByteSource headers)
     {
         Span<byte> buffer = stackalloc byte[4096 + StoredBatch.HeaderBytes];
-        var scan = new BatchScan(Data, start, end, buffer);
+        var scan = new BatchScan(headers, start, end, buffer);
         var boundary = start;
         while (scan.MoveNext(out _) && scan.NextPosition - start <= maxBytes)
         {

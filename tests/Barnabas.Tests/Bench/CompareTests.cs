@@ -124,17 +124,19 @@ public sealed class CompareTests : IDisposable
             {"workloads": {
               "rate-500": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [0, 2, 900]}, "kafka": {"p99_ms": [50, 50, 1]}}},
               "rate-2000": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [49, 49, 49]}, "kafka": {"p99_ms": [1e9, 1e9, 1e9]}}},
-              "rate-10000": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [51, 51, 51]}}}}}
+              "rate-10000": {CONDITIONS, "rounds": {"barnabas": {"p99_ms": [51, 51, 51], "delivered_per_s": [9499]}}}}}
             """.Replace("CONDITIONS", Conditions)
         );
         Run("--checkout", checkout, "--from", Path.Combine(checkout, "bench/results.json"), "--publish").Succeeded();
         Assert.Matches(
-            @"below the limit \| 2,000 \| None \|\n.*above the limit \| 10,000 \| 500 \|",
+            @"below 50 ms \| 2,000 \(no result at 5,000\) \| None \(50 ms at 500\) \|\n.*below 1,000 ms \| 10,000 .* \| 500 ",
             File.ReadAllText(Path.Combine(checkout, "README.md"))
         );
 
         // A value outside an axis is drawn at its end.
-        var curves = XDocument.Load(Path.Combine(checkout, "bench/charts/rates.svg")).Descendants().Attributes("points");
+        var shapes = XDocument.Load(Path.Combine(checkout, "bench/charts/rates.svg")).Descendants().ToList();
+        var curves = shapes.Attributes("points");
+        Assert.Equal("465.4", Assert.Single(shapes, shape => shape.Attribute("fill")?.Value == "white").Attribute("cx")?.Value);
         Assert.Equal(["315,278.8 384.6,217.6 465.4,216.9", "315,217.2 384.6,72"], curves.Select(points => points.Value));
     }
 

@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
+using Barnabas.Log.Segments;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
@@ -169,6 +171,20 @@ public sealed class PartitionLogTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Wrong_headers_in_a_cache_do_not_fail_a_read()
+    {
+        for (var i = 0; i < 5; i++)
+        {
+            _fixture.Append(1, valueBytes: 5000);
+        }
+
+        var cache = new ZeroCache();
+        var slice = _fixture.Log.View.Slice(0, 1, ReadLimit.LogEnd, minOneBatch: true, cache);
+        slice.Bytes.Release();
+        Assert.Equal((true, _fixture.Log.View.SizeBytes / 5), (cache.WasRead, slice.Bytes.Length));
+    }
+
     [Theory, InlineData(1), InlineData(61), InlineData(5000), InlineData(100_000)]
     public void Slices_contain_complete_batches_within_the_size_limit(int maxBytes)
     {
@@ -311,5 +327,19 @@ public sealed class PartitionLogTests : IDisposable
         Assert.Equal(ErrorCode.CorruptMessage, view.Slice(6, 1 << 20, ReadLimit.LogEnd, true).ErrorCode);
         Assert.Equal(ErrorCode.CorruptMessage, view.Slice(7, 1 << 20, ReadLimit.LogEnd, true).ErrorCode);
         Assert.Equal(6, LogFixture.ReadAll(view, 8).Count);
+    }
+
+    private sealed class ZeroCache : ISegmentCache, IByteSource
+    {
+        public bool WasRead { get; private set; }
+
+        public IByteSource GetSource(in SliceOrigin origin, IDiskFile file) => this;
+
+        public int Read(Span<byte> buffer, long position)
+        {
+            WasRead = true;
+            buffer.Clear();
+            return buffer.Length;
+        }
     }
 }

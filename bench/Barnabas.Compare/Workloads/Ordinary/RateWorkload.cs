@@ -2,7 +2,7 @@ namespace Barnabas.Compare.Workloads.Ordinary;
 
 /// <summary>
 /// One point of the plot of latency and CPU use against the offered rate. A cluster that falls behind does not fail the run, because its
-/// latency shows the backlog. Owned by the main thread.
+/// latency and its delivered rate show the backlog. Owned by the main thread.
 /// </summary>
 internal sealed class RateWorkload(BrokerSetup setup, int partitions, ClientShape shape)
     : Workload($"rate-{shape.Rate}", $"{shape.Rate:N0} records/s", setup)
@@ -16,6 +16,12 @@ internal sealed class RateWorkload(BrokerSetup setup, int partitions, ClientShap
             contender.Clients.Open(contender, Setup, topic, shape);
             var (usage, result) = contender.Clients.Measure(contender, shape.ValueBytes, contender.Seconds);
             contender.Clients.Close();
-            return [(Metric.Cores, usage.CpuPercent), (Metric.P50, result.P50Ms), (Metric.P99, result.P99Ms)];
+            return
+            [
+                (Metric.Delivered, usage.RecordsPerSecond),
+                (Metric.Cores, usage.CpuPercent),
+                (Metric.P50, result.P50Ms),
+                (Metric.P99, result.P99Ms),
+            ];
         });
 }

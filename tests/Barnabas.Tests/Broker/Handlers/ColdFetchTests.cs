@@ -49,8 +49,8 @@ public sealed class ColdFetchTests
         await TestServer.Until(() => server.ColdReads.Blocks.Count.InUse == 0);
     }
 
-    [Fact]
-    public async Task Only_the_first_cold_fetch_of_a_segment_reads_batch_headers_from_the_file()
+    [Theory, InlineData(700_000, 2), InlineData(1000, 1)]
+    public async Task Only_the_first_cold_fetch_of_a_segment_reads_batch_headers_from_the_file(int maxBytes, int batches)
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(
@@ -69,12 +69,12 @@ public sealed class ColdFetchTests
         }
 
         disk.IsCold = true;
-        for (var offset = 0; offset < 12; offset += 2)
+        for (var offset = 0; offset < 12; offset += batches)
         {
             var request = PartitionServer.Fetch(maxWaitMs: 0, (0, offset));
-            request.Topics[0].Partitions[0].PartitionMaxBytes = 700_000;
+            request.Topics[0].Partitions[0].PartitionMaxBytes = maxBytes;
             disk.ReadPositions.Clear();
-            Assert.Equal(2, Values(client.Call<FetchResponse>(request, 17).Responses[0].Partitions[0].Records!).Count());
+            Assert.Equal(batches, Values(client.Call<FetchResponse>(request, 17).Responses[0].Partitions[0].Records!).Count());
             Assert.Equal(offset > 0, disk.ReadPositions.IsEmpty);
         }
     }
