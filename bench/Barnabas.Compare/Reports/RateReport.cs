@@ -27,6 +27,11 @@ internal static class RateReport
                 : $"{highest} (no result at {rates[next].Rate:N0})";
         }
 
+        if (results.FindMissing(OrdinaryCatalog.Rates).Length == OrdinaryCatalog.Rates.Length)
+        {
+            return "No highest rate is published.";
+        }
+
         return string.Join(
             '\n',
             [
@@ -58,7 +63,7 @@ internal static class RateReport
                 Text(
                     0,
                     38,
-                    "Points are medians, and vertical lines show the range. A hollow point has delivered less than 95% of the offered rate.",
+                    "Points are medians, and vertical lines show the range. At a hollow point, the cluster has fallen behind.",
                     size: 12
                 ),
                 Legend(Width - 190, 18),

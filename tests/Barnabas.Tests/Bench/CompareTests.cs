@@ -130,7 +130,7 @@ public sealed class CompareTests : IDisposable
         Run("--checkout", checkout, "--from", Path.Combine(checkout, "bench/results.json"), "--publish").Succeeded();
         Assert.Matches(
             @"below 50 ms \| 2,000 \(no result at 5,000\) \| None \(50 ms at 500\) \|\n.*below 1,000 ms \| 10,000 .* \| 500 ",
-            File.ReadAllText(Path.Combine(checkout, "README.md"))
+            File.ReadAllText(Path.Combine(checkout, FullResults))
         );
 
         // A value outside an axis is drawn at its end.
