@@ -1,8 +1,12 @@
 using System.Runtime;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Platform;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Cluster.Partitions;
 
 namespace Barnabas.Tests.Broker.Platform;
 
@@ -68,6 +72,21 @@ public sealed class GcTriggerTests
         }
 
         Assert.InRange(ChangedObjects.Count, 1, 1000);
+    }
+
+    [Fact]
+    public void Written_replica_and_opened_file_count_as_changed()
+    {
+        using var folder = new TempFolder();
+        using var replica = new ReplicaFixture(isr: [1]);
+        using var disk = new CachingDisk(new FileDisk(), 1);
+        ChangedObjects.Reset();
+        replica.Append();
+        Assert.NotEqual(0, ChangedObjects.Count);
+
+        ChangedObjects.Reset();
+        using var file = disk.OpenCached(folder.At("a"), FileOpen.OpenOrCreate);
+        Assert.NotEqual(0, ChangedObjects.Count);
     }
 
     [Fact]

@@ -123,6 +123,19 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void Handover_completes_when_the_follower_catches_up_although_the_high_watermark_cannot_advance()
+    {
+        using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 3 }, isr: [1, 2]);
+        fixture.Append(committed: false);
+        var isReplicated = false;
+        fixture.Turn(() => fixture.Replica.HandOver(() => isReplicated = true));
+        fixture.Fetch(2, 0);
+        Assert.False(isReplicated);
+        fixture.Fetch(2, 1, lastEpoch: 5);
+        Assert.Equal((true, 0), (isReplicated, fixture.View.HighWatermark));
+    }
+
+    [Fact]
     public void Delete_records_completes_when_all_live_replicas_have_advanced()
     {
         using var fixture = new ReplicaFixture(isr: [1, 2]);
