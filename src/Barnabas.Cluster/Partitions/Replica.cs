@@ -841,10 +841,10 @@ public sealed class Replica
         var hasNewEnd = view.LogEndOffset != before.LogEndOffset;
         var hasNewStart = view.LogStartOffset != before.LogStartOffset;
         var hasCommitted = view.HighWatermark != before.HighWatermark || view.LastStableOffset != before.LastStableOffset;
-        if (hasNewStart || (hasCommitted && hasNewEnd))
+        if (hasNewStart || (hasCommitted && (hasNewEnd || !_state.HasSpareIsrMember)))
         {
             // A follower can wait for remote records, and must learn that they are deleted.
-            Watches.Notify(concernsConsumers: true, wakesFollowers: hasNewEnd || before.HasRemotePrefix);
+            Watches.Notify(concernsConsumers: true, wakesFollowers: hasNewEnd || (hasNewStart && before.HasRemotePrefix));
             Waiters.WakeAll();
         }
         else if (hasCommitted)

@@ -112,12 +112,12 @@ internal sealed class FetchPartitionReads
 
     /// <summary>
     /// Returns whether a partition has no position to apply, and an incremental response would omit it even without limits and throttles.
-    /// An idle partition of a follower can have a new high watermark.
+    /// An idle partition of a follower can have a new high watermark, if its ISR has a spare member.
     /// </summary>
     public bool IsIdle(FetchPartition partition) =>
         partition.Replica?.View is { } view
         && partition.WaitOffset >= view.GetOffset(_context.Limit)
-        && (IsFromReplica || view.HighWatermark == partition.SentHighWatermark)
+        && (view.HighWatermark == partition.SentHighWatermark || (IsFromReplica && partition.Replica.State.HasSpareIsrMember))
         && view.LogStartOffset == partition.SentLogStartOffset
         && Validate(partition, view) is (ErrorCode.None, null)
         && (!IsFromReplica || partition.FollowerState!.IsRecorded(_context.Follower))
@@ -497,5 +497,8 @@ internal sealed class FetchPartitionReads
         || read.Diverging is not null
         || read.PreferredReadReplica is not null
         || read.View!.Value.LogStartOffset != partition.SentLogStartOffset
-        || (!DefersHighWatermarks && read.View.Value.HighWatermark != partition.SentHighWatermark);
+        || (
+            read.View.Value.HighWatermark != partition.SentHighWatermark
+            && !(DefersHighWatermarks && partition.Replica!.State.HasSpareIsrMember)
+        );
 }

@@ -42,6 +42,38 @@ public sealed class FollowerHighWatermarkTests
         }
     }
 
+    [Theory, InlineData(2), InlineData(3)]
+    public async Task Follower_gets_the_high_watermark_with_the_next_response_if_the_ISR_has_no_spare_member(int isrSize)
+    {
+        await using var follower = await Follower.StartAsync(servesConsumers: false);
+        await follower.Server.OnShard(0, replica =>
+            replica.UpdateState(
+                replica.State with
+                {
+                    Isr = [.. Enumerable.Range(1, isrSize)],
+                    ReplicaCount = 3,
+                    Config = replica.State.Config with { MinInsyncReplicas = isrSize },
+                }
+            )
+        );
+        for (var round = 0; round < 20; round++)
+        {
+            var endOffset = follower.Commit();
+            if (isrSize == 3)
+            {
+                // The other follower commits the record while this one's session has nothing to do for the partition.
+                follower.FetchOtherPartition();
+                await follower.Server.OnShard(0, replica => replica.Followers.OnFetch(3, replica.State.LeaderEpoch, endOffset, -1, 0, -1));
+                Polling.Until(() => follower.Server.Table.Find("t", 0)!.View.HighWatermark == endOffset);
+
+                // The turn that has published the view also notifies the session.
+                await follower.Server.OnShard(0, _ => { });
+            }
+
+            Assert.Equal(endOffset, follower.FetchOtherPartition());
+        }
+    }
+
     private sealed class Follower(PartitionServer server) : IAsyncDisposable
     {
         private readonly TestClient _client = server.Connect();
@@ -49,6 +81,8 @@ public sealed class FollowerHighWatermarkTests
         private readonly long[] _ends = [0, 0];
         private readonly HashSet<int> _changed = [0, 1];
         private long _highWatermark;
+
+        public PartitionServer Server => server;
 
         public long EndOffset => _ends[0];
 
