@@ -153,17 +153,20 @@ public readonly struct LogView : IEquatable<LogView>
     /// <exception cref="IOException">The disk failed, or the segment is corrupt.</exception>
     public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, ISegmentCache? cache = null)
     {
+        LogSlice slice;
+        bool isFound;
         try
         {
-            var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache, out var slice);
-            Check.That(found);
-            return slice;
+            isFound = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache, out slice);
         }
         catch (IOException) when (cache is not null)
         {
             // The cache may have read these bytes wrongly, or may have failed to read others. Only the file decides.
-            return Slice(fetchOffset, maxBytes, limit, minOneBatch);
+            isFound = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, cache: null, out slice);
         }
+
+        Check.That(isFound);
+        return slice;
     }
 
     /// <summary>

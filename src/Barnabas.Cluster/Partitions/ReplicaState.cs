@@ -33,7 +33,7 @@ public sealed record ReplicaState(
     /// Whether the ISR satisfies min.insync.replicas without one of its members. Otherwise, the next leader cannot advance the high
     /// watermark that it has learned as a follower, so followers must learn it without an additional delay.
     /// </summary>
-    public bool HasSpareIsrMember => Isr.Length > Math.Min(Config.MinInsyncReplicas, ReplicaCount);
+    public bool HasSpareIsrMember => Isr.Length > Config.MinInsyncReplicas;
 
     /// <inheritdoc cref="GetSafeIsrSize"/>
     internal int SafeIsrSize => GetSafeIsrSize(Config.MinInsyncReplicas);

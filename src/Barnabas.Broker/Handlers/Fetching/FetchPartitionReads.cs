@@ -38,7 +38,7 @@ internal sealed class FetchPartitionReads
     /// <summary>Whether the response includes every partition, instead of only those that changed.</summary>
     public bool IncludesAllPartitions { get; set; } = true;
 
-    /// <summary>Whether the response omits a partition of which only the high watermark has changed.</summary>
+    /// <summary>Whether a new high watermark alone leaves a partition out of the response, if its ISR has a spare member.</summary>
     public bool DefersHighWatermarks { get; set; }
 
     public ref readonly FetchContext Context => ref _context;

@@ -3,7 +3,8 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <summary>
 /// The idle partitions of a follower's session whose high watermark, as the follower knows it, is below the log end offset. Their replicas
 /// do not report a new high watermark, because sending it alone would cost as much as sending a record. It travels with the partition's
-/// next records, or the session polls for it. Owned by the fetch that holds the session.
+/// next records, or the session polls for it. Only a replica whose ISR has no spare member reports it. Owned by the fetch that holds the
+/// session.
 /// </summary>
 internal sealed class PendingHighWatermarks
 {
