@@ -28,9 +28,12 @@ public sealed class LateUploadTests : TieredNodes
         var attempt = await StartStalledUploadAsync(".indexes");
         var path = Assert.Single(ListObjects());
         await SetAsync("remote.log.copy.disable=true local.retention.bytes=-2");
+        var replica = Node.Replicas.Find("t", 0)!;
         await JoinAsync();
         await ReassignAsync(2);
-        Polling.Until(() => Node.Replicas.Find("t", 0) is null);
+
+        // The replica leaves the table before its shard ends it, and an upload that finishes in between keeps its objects.
+        Polling.Until(() => replica.HasEnded);
         Store.Heal();
         Polling.Until(() => ListObjects() is []);
         File.WriteAllText(path, "late");
