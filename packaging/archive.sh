@@ -68,6 +68,6 @@ write_archive "$name.tar.gz" -9
 # The debug symbols are several times as large as the program, and only a debugger or a profiler reads them.
 if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
   rm -r "${folder:?}"/*
-  cp "src/Barnabas.App/bin/Release/net10.0/$platform/native/barnabas.dbg" "$folder"
+  cp "src/Barnabas.App/bin/Release/net11.0/$platform/native/barnabas.dbg" "$folder"
   write_archive "$name.symbols.tar.gz" -4
 fi

@@ -10,7 +10,7 @@ pack() {
 }
 
 # A tool package includes everything in its publish directory, so remove stale files.
-rm -rf $packages/*.nupkg $packages/*.snupkg src/Barnabas.App/bin/Release/net10.0/publish src/Barnabas.App/bin/Release/net10.0/*/publish
+rm -rf $packages/*.nupkg $packages/*.snupkg src/Barnabas.App/bin/Release/net11.0/publish src/Barnabas.App/bin/Release/net11.0/*/publish
 mkdir -p artifacts/notices
 notices=artifacts/notices/THIRD-PARTY-NOTICES.txt
 packaging/notices.sh >$notices

@@ -28,7 +28,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.401 # The lock files name the compiler packages of this SDK.
+          dotnet-version: 11.0.100 # The lock files name the compiler packages of this SDK.
       - uses: azure/setup-helm@v4
         with:
           version: ${{ env.HELM_VERSION }}

@@ -29,10 +29,10 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.401 # The lock files name the compiler packages of this SDK.
+          dotnet-version: 11.0.100 # The lock files name the compiler packages of this SDK.
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2 # Helm, Kubernetes, MySQL and SeaweedFS come from conda-forge.
       - name: Download Apache Kafka
         shell: bash

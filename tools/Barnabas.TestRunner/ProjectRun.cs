@@ -63,7 +63,7 @@ internal sealed partial class ProjectRun(TestProject project, Options options, R
         [
             "tests/isolate",
             .. project.Prefix,
-            $"{project.Folder}/bin/{project.GetConfiguration(options.Level)}/net10.0/{project.Assembly}",
+            $"{project.Folder}/bin/{project.GetConfiguration(options.Level)}/net11.0/{project.Assembly}",
             "-automated",
             "-noAutoReporters",
             "-preEnumerateTheories",

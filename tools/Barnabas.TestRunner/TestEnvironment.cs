@@ -27,7 +27,10 @@ internal static class TestEnvironment
 
         // The test programs do not search the PATH for their runtime.
         SetDefault("DOTNET_ROOT", Path.GetFullPath(Path.Join(RuntimeEnvironment.GetRuntimeDirectory(), "../../..")));
-        Set("PATH", $"{Get("PATH")}:{Path.GetFullPath("artifacts/actionlint/bin")}");
+
+        // The build of an Aspire app host gets the Aspire CLI with the SDK's dnx, which a link to dotnet alone does not provide.
+        Set("PATH", $"{Get("PATH")}:{Get("DOTNET_ROOT")}:{Path.GetFullPath("artifacts/actionlint/bin")}");
+        Set("ASPIRE_CLI_TELEMETRY_OPTOUT", "1");
 
         // This alias must not reach the brokers, which read every variable with the prefix KAFKA_ as a configuration key.
         SetDefault("KAFKA44_HOME", Get("KAFKA_4_4_HOME"));

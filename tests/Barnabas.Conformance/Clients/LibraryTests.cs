@@ -5,7 +5,7 @@ namespace Barnabas.Conformance.Clients;
 
 /// <summary>
 /// Each script tests admin requests, a round trip with every codec that the library supports, and a consumer group. KafkaJS does not
-/// support zstd, nor does @platformatic/kafka on Node.js 20.
+/// support zstd.
 /// </summary>
 [Collection(ClientsCollection.Name)]
 public sealed class LibraryTests(BrokerFixture fixture)
@@ -26,7 +26,8 @@ public sealed class LibraryTests(BrokerFixture fixture)
     public void Kafkajs_administers_produces_and_consumes() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
 
     [BrokerFact(Need.Node)]
-    public void Platformatic_kafka_administers_produces_and_consumes() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4");
+    public void Platformatic_kafka_administers_produces_and_consumes() =>
+        Run("node", "node/platformatic.mjs", "none gzip snappy lz4 zstd");
 
     [BrokerFact(Need.ConfluentPython)]
     public void Confluent_kafka_python_runs_transactions() => Run(DebianPython, "python/confluent_txn.py", "transactions");

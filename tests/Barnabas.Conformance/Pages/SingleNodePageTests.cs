@@ -104,7 +104,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         Directory.CreateSymbolicLink(runner.At("barnabas"), Checkout.Root);
         runner.Write(
             "orders/orders.csproj",
-            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>"""
+            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>"""
         );
         runner.Run(string.Join('\n', Snippets.Commands(Snippets.With("docs/develop/embedded-broker.md", "git clone URL")).Skip(1)));
         Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(runner.At("orders/orders.csproj")));

@@ -45,7 +45,7 @@ public sealed class ScriptTests : IDisposable
         WriteScript(
             "bin/dotnet",
             """
-            [ "$1" != --list-runtimes ] || { echo 'Microsoft.NETCore.App 10.0.0 [/my sdk/shared/Microsoft.NETCore.App]'; exit; }
+            [ "$1" != --list-runtimes ] || { echo 'Microsoft.NETCore.App 11.0.0 [/my sdk/shared/Microsoft.NETCore.App]'; exit; }
             echo "dotnet $*" >>"$CALLS"
             [ "$1" = publish ] || exit 0
             case $* in *Native=true*) native=1; [ ! -e "$CALLS.no-native" ] || { echo 'error: no compiler'; exit 1; } ;; esac

@@ -20,7 +20,7 @@ public sealed class CompareTests : IDisposable
         """;
 
     private static readonly string Compare = Checkout.At(
-        $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll"
+        $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net11.0/Barnabas.Compare.dll"
     );
 
     private static readonly string[] Smallest = ["--scale", "0.002", "--rounds", "1", "--warm-up", "0"];

@@ -13,7 +13,7 @@ public sealed class OutageReportTests : IDisposable
         FullResults = "bench/RESULTS.md";
 
     private static readonly string Compare = Checkout.At(
-        $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll"
+        $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net11.0/Barnabas.Compare.dll"
     );
 
     private readonly TempFolder _folder = new();

@@ -48,12 +48,7 @@ public sealed class LayeringTests
     {
         ["Barnabas.Messages.Generator"] = ["Microsoft.CodeAnalysis.CSharp"],
         ["Barnabas.Protocol"] = ["K4os.Compression.LZ4", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"],
-        ["Barnabas.Extensions.Hosting"] =
-        [
-            "Microsoft.Extensions.Diagnostics.HealthChecks.Abstractions",
-            "Microsoft.Extensions.Hosting.Abstractions",
-            "Microsoft.Extensions.Logging.Abstractions",
-        ],
+        ["Barnabas.Extensions.Hosting"] = ["Microsoft.Extensions.Diagnostics.HealthChecks.Abstractions"],
         ["Barnabas.Aspire.Hosting"] = ["Aspire.Hosting", "Nerdbank.MessagePack"],
         ["Barnabas.Client.Avro"] = ["Apache.Avro"],
         ["Barnabas.Client.Protobuf"] = ["Google.Protobuf"],

@@ -17,7 +17,7 @@ public sealed class TestRunnerTests : IDisposable
 
     private static readonly string[] Projects = ["Simulation", "Tests", "Client.Tests", "Connect.Tests", "Schemas.Tests", "Conformance"];
     private static readonly string Runner = Checkout.At(
-        $"tools/Barnabas.TestRunner/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.TestRunner"
+        $"tools/Barnabas.TestRunner/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net11.0/Barnabas.TestRunner"
     );
 
     private readonly TempFolder _folder = new();
@@ -168,8 +168,8 @@ public sealed class TestRunnerTests : IDisposable
 
     private void WriteTests(string project, string script)
     {
-        WriteScript($"tests/Barnabas.{project}/bin/Debug/net10.0/Barnabas.{project}", $"{Messages}\n{script}");
-        WriteScript($"tests/Barnabas.{project}/bin/Release/net10.0/Barnabas.{project}", $"{Messages}\n{script}");
+        WriteScript($"tests/Barnabas.{project}/bin/Debug/net11.0/Barnabas.{project}", $"{Messages}\n{script}");
+        WriteScript($"tests/Barnabas.{project}/bin/Release/net11.0/Barnabas.{project}", $"{Messages}\n{script}");
     }
 
     private void WriteScript(string path, string text)
