@@ -9,10 +9,10 @@ using Setter = System.Action<object, object?>;
 namespace Barnabas.Client.Serialization;
 
 /// <summary>
-/// Keeps the initial value of an <c>init</c> property that a JSON object lacks. Generated code assigns every such property in an object
-/// initializer, and so replaces that value with zero or null. This class collects the values, and then runs the constructor and the setters
-/// in the order of the generated code, which also preserves those members from trimming. Thread-safe, because reads are synchronous and
-/// each thread has its own state.
+/// Reads <c>init</c> properties in the same way, whichever SDK has generated the metadata. For a property that a JSON object lacks, code
+/// from before .NET 11 replaces the initial value with zero or null. Later code keeps it, even if the writer has omitted a zero or null.
+/// This class collects the values, and then runs the constructor and the setters in the order of the generated code, which also preserves
+/// those members from trimming. Thread-safe, because reads are synchronous and each thread has its own state.
 /// </summary>
 internal static class JsonInitializers
 {
@@ -31,11 +31,15 @@ internal static class JsonInitializers
     public static void Preserve(JsonTypeInfo type)
     {
         // The parameters of generated metadata are those of the constructor, followed by the members of the object initializer.
-        var bound = type.Properties.Where(each => each.AssociatedParameter is not null).OrderBy(each => each.AssociatedParameter!.Position);
-        var parameters = bound.Select(each => each.AssociatedParameter!).ToArray();
-        var count = parameters.Count(each => !each.IsMemberInitializer);
+        var bound = type
+            .Properties.Where(each =>
+                each.AssociatedParameter is not null || (type.OriginatingResolver is JsonSerializerContext && IsInitOnly(each))
+            )
+            .OrderBy(each => each.AssociatedParameter?.Position ?? int.MaxValue)
+            .ToArray();
+        var count = bound.Count(each => each.AssociatedParameter is { IsMemberInitializer: false });
         if (
-            bound.Skip(count).All(each => each.IsRequired || IsOmittedIfZero(each))
+            bound.Skip(count).All(each => each.IsRequired)
             || type.ConstructorAttributeProvider is not ConstructorInfo constructor
             || constructor.GetParameters().Length != count
         )
@@ -45,10 +49,10 @@ internal static class JsonInitializers
 
         var construct = MethodInvoker.Create(constructor);
         var initializers = bound.Skip(count).Select(CreateInitializer).ToArray();
-        var defaults = Array.ConvertAll(parameters, each => each.IsMemberInitializer ? Absent : each.DefaultValue);
+        var defaults = bound.Select((each, index) => index < count ? each.AssociatedParameter!.DefaultValue : Absent).ToArray();
         foreach (var property in type.Properties)
         {
-            Defer(property, Array.IndexOf(parameters, property.AssociatedParameter), count);
+            Defer(property, Array.IndexOf(bound, property), count);
         }
 
         var (before, after) = (type.OnDeserializing, type.OnDeserialized);
@@ -100,6 +104,11 @@ internal static class JsonInitializers
         }
     }
 
+    // A library for an older runtime declares the modifier's type itself.
+    private static bool IsInitOnly(JsonPropertyInfo property) =>
+        property is { Set: not null, IsExtensionData: false, AttributeProvider: PropertyInfo { SetMethod: { } setter } }
+        && Array.Exists(setter.ReturnParameter.GetRequiredCustomModifiers(), modifier => modifier.Name == nameof(IsExternalInit));
+
     // For such a property, absence is how the same metadata writes zero or null.
     private static bool IsOmittedIfZero(JsonPropertyInfo property) =>
         (
@@ -134,7 +143,7 @@ internal static class JsonInitializers
 
     /// <summary>Stores the values of a property in the draft. An existing object, which the serializer populates, has no draft.</summary>
     /// <param name="property">The property.</param>
-    /// <param name="position">The position of the property's parameter, or -1.</param>
+    /// <param name="position">The position of the property's argument in the draft, or -1.</param>
     /// <param name="count">The number of the constructor's parameters.</param>
     private static void Defer(JsonPropertyInfo property, int position, int count)
     {

@@ -58,7 +58,7 @@ public static class ProviderExchange
     /// <summary>Returns the message for an exception that prevented reading a URL.</summary>
     public static string DescribeFailure(Uri url, Exception exception) =>
         $"cannot fetch {url}: {exception.Message}"
-        + (exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : "");
+        + (exception.InnerException is { } inner and not IOException ? $" ({inner.GetBaseException().Message})" : "");
 
     private static HttpRequestMessage CreateRequest(Uri url, string? form, string? credentials)
     {
