@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Segments;
@@ -8,10 +9,10 @@ namespace Barnabas.Broker.ColdReading;
 /// A range of a segment in a <see cref="ColdBlockCache"/>. Its bytes are immutable once loaded, and valid while a reference is held.
 /// Thread-safe; the cache's lock guards the mutable properties.
 /// </summary>
-internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int start, int end) : IByteSource, IFileLease
+internal sealed unsafe class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int start, int end) : IByteSource, IFileLease
 {
     private readonly Lock _loading = new();
-    private BufferLease? _memory;
+    private nint _memory;
 
     /// <summary>The segment.</summary>
     public SliceOrigin Origin => origin;
@@ -35,7 +36,14 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
     public long UsedUs { get; set; }
 
     /// <inheritdoc/>
-    public ReadOnlySpan<byte> InMemory => _memory!.Span[..(end - start)];
+    public ReadOnlySpan<byte> InMemory
+    {
+        get
+        {
+            Check.That(_memory != 0);
+            return GetBytes(_memory);
+        }
+    }
 
     /// <summary>Reads the bytes unless they are loaded. Blocks on the disk, also while another thread is loading them.</summary>
     /// <exception cref="IOException">The disk failed. A later call tries again.</exception>
@@ -43,7 +51,7 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
     {
         lock (_loading)
         {
-            if (_memory is not null)
+            if (_memory != 0)
             {
                 return;
             }
@@ -51,12 +59,12 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
             var memory = cache.Memory.Rent();
             try
             {
-                CorruptLogException.ThrowIfShort(file, start + file.ReadUncached(memory.Span[..(end - start)], start), end);
+                CorruptLogException.ThrowIfShort(file, start + file.ReadUncached(GetBytes(memory), start), end);
                 _memory = memory;
             }
             catch
             {
-                memory.Release();
+                cache.Memory.Return(memory);
                 throw;
             }
         }
@@ -81,7 +89,12 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
     /// <summary>Returns the memory. Only the cache calls it, when no reference remains.</summary>
     public void Free()
     {
-        _memory?.Release();
-        _memory = null;
+        if (_memory != 0)
+        {
+            cache.Memory.Return(_memory);
+            _memory = 0;
+        }
     }
+
+    private Span<byte> GetBytes(nint memory) => new((void*)memory, end - start);
 }

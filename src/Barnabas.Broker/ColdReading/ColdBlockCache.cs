@@ -14,12 +14,10 @@ namespace Barnabas.Broker.ColdReading;
 internal sealed class ColdBlockCache : ISegmentCache
 {
     /// <summary>The maximum size of a block. A block never crosses a multiple of this size, which keeps disk reads aligned.</summary>
-    public const int BlockBytes = 1 << 20;
+    public const int BlockBytes = ColdMemory.BlockBytes;
 
     /// <summary>A block is freed after it has been unused for between one and two times this long.</summary>
     public const int IdleMs = 5000;
-
-    private const int MaxSpareBlocks = 8;
 
     // Consumers that are less than this far apart are in step.
     private const int InStepBytes = 2 * BlockBytes;
@@ -39,8 +37,10 @@ internal sealed class ColdBlockCache : ISegmentCache
     /// <param name="maxBlocks">The limit to which the cache grows instead of reusing a block that a consumer has yet to reach.</param>
     /// <param name="loop">Runs the timer that frees idle blocks.</param>
     /// <param name="clock">The broker's clock.</param>
-    public ColdBlockCache(int normalBlocks, int maxBlocks, Loop loop, IClock clock)
+    /// <param name="pages">Supplies the memory.</param>
+    public ColdBlockCache(int normalBlocks, int maxBlocks, Loop loop, IClock clock, PageAllocator pages)
     {
+        Memory = new(pages);
         _normalBlocks = normalBlocks;
         _maxBlocks = maxBlocks;
         _loop = loop;
@@ -49,7 +49,7 @@ internal sealed class ColdBlockCache : ISegmentCache
     }
 
     /// <summary>The memory of the blocks.</summary>
-    public BufferPool Memory { get; } = new(BlockBytes, MaxSpareBlocks);
+    public ColdMemory Memory { get; }
 
     /// <summary>The number of blocks, and how many of them are referenced.</summary>
     public (int Total, int InUse) Count

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Quotas;
@@ -16,7 +17,8 @@ namespace Barnabas.Broker.ColdReading;
 /// <param name="readAheadLoops">Other such loops, so that a fetch whose blocks are loaded does not queue behind read-ahead.</param>
 /// <param name="clock">The broker's clock.</param>
 /// <param name="memoryBytes">The memory of the host, or three quarters of a container's limit.</param>
-internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock clock, long memoryBytes)
+/// <param name="pages">Supplies the memory of the blocks, or null for ordinary memory.</param>
+internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock clock, long memoryBytes, PageAllocator? pages = null)
 {
     /// <summary>
     /// The maximum size of a response that waits for the disk. A small response arrives sooner, and the client fetches the rest.
@@ -53,7 +55,8 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
             CountBlocks(memoryBytes / MemoryDivisor, MaxNormalBlocks),
             CountBlocks(memoryBytes / SharingMemoryDivisor, MaxBlocks),
             loops[0],
-            clock
+            clock,
+            pages ?? PageAllocator.Default
         );
 
     /// <summary>Runs a task on one of the loops.</summary>

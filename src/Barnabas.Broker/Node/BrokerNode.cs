@@ -225,6 +225,7 @@ public sealed class BrokerNode : IAsyncDisposable
                 CheckProcessCapacity = ProcessCapacity.CheckNewPartitions,
                 IsLowOnMemory = static () => MemoryMonitor.IsLow,
                 MemoryBytes = _options.MemoryBytes ?? ProcessSizes.MemoryBytes,
+                ColdPages = HugePages.AreAvailable ? new HugePages() : null,
                 Opening = WrapHandlers,
                 CreateObjectStore = () => _options.CreateObjectStore(_options.Config, _options.Disk),
                 LogOverrides = _options.LogOverrides,

@@ -117,7 +117,9 @@ internal sealed class BrokerStage
         };
         var coldLoops = CreateRequestLoops("fetch-cold", 4, _broker.Threads.Reading);
         var readAheadLoops = CreateRequestLoops("read-ahead", INodeThreads.ReadingThreads - coldLoops.Length, _broker.Threads.Reading);
-        _backgroundReader = new BackgroundReader(new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes));
+        _backgroundReader = new BackgroundReader(
+            new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes, dependencies.ColdPages)
+        );
 
         Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
         var inheritedState = new InheritedStateFile(dependencies.Disk, Logs.Directories.All, _broker.Log);

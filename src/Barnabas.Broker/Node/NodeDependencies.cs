@@ -1,3 +1,4 @@
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -39,6 +40,9 @@ internal sealed record NodeDependencies
 
     /// <summary>The memory of the host or container. If it is 0, reads of old records are not kept in the page cache.</summary>
     public long MemoryBytes { get; init; }
+
+    /// <summary>Supplies the memory for reads of old records, or null for ordinary memory.</summary>
+    public PageAllocator? ColdPages { get; init; }
 
     /// <summary>Returns an error if the process lacks the resources, other than disk space, for this many new partitions.</summary>
     public Func<int, ApiError> CheckProcessCapacity { get; init; } = _ => ApiError.None;

@@ -35,7 +35,13 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     public int Read(Span<byte> buffer, long position) => FileDiskNative.ReadAt(_descriptor, buffer, position, Path);
 
     /// <inheritdoc/>
-    public int ReadUncached(Span<byte> buffer, long position) => PageCache.ReadUncached(_descriptor, buffer, position, Path);
+    public int ReadUncached(Span<byte> buffer, long position)
+    {
+        // An append waits for the direct reads of its file. If the last page is not cached, the file has had no recent append, and the
+        // next one usually has to read that page from the disk anyway.
+        var done = DirectRead.Suits(buffer, position) && !IsResident(Length - 1, 1) ? DirectRead.Read(_descriptor, buffer, position) : 0;
+        return done + PageCache.ReadUncached(_descriptor, buffer[done..], position + done, Path);
+    }
 
     /// <inheritdoc/>
     public void Prefetch(long position, int length) => PageCache.Prefetch(_descriptor, position, length);

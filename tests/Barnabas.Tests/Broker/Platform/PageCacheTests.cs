@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Shared;
@@ -62,6 +63,60 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         Assert.Equal(_bytes[^5..], read[..5]);
         Assert.Equal(0, _file.ReadUncached(read, FileBytes));
     }
+
+    [PeerTheory(Need.Linux)]
+    [InlineData(0, 1 << 20), InlineData(4096, 500_001), InlineData(1, 1 << 20), InlineData(FileBytes - 8192, 1 << 20)]
+    public void Read_into_a_huge_page_returns_the_same_bytes_and_writes_no_others(int position, int length)
+    {
+        // Neither the end of the file nor its name exists in the usual form.
+        _file.Truncate(FileBytes - 5);
+        _file.Sync();
+        File.Delete(_path);
+        DropAll();
+        WithHugePage(page =>
+        {
+            page.Clear();
+            var expected = _bytes.AsSpan(position, Math.Min(length, FileBytes - 5 - position));
+            Assert.Equal(expected.Length, _file.ReadUncached(page[..length], position));
+            Assert.True(page.StartsWith(expected) && !page[length..].ContainsAnyExcept((byte)0));
+        });
+    }
+
+    [PeerTheory(Need.Linux), InlineData(false), InlineData(true)]
+    public void Read_bypasses_the_page_cache_unless_the_file_has_a_recent_append(bool isAppended)
+    {
+        const int Length = 1 << 20;
+        DropAll();
+        Assert.SkipUnless(
+            HugePages.AreAvailable && !_file.IsResident(FileBytes - 1, 1) && File.Exists("/proc/thread-self/io"),
+            "needs transparent huge pages, cachestat, I/O accounting and a file system on a disk"
+        );
+        if (isAppended)
+        {
+            _file.Write([1], FileBytes);
+        }
+
+        // Only a direct read fetches from the disk what the page cache has, and it must see the bytes that are not yet on the disk.
+        _bytes.AsSpan(0, Length).Reverse();
+        _file.Write(_bytes.AsSpan(0, Length), 0);
+        WithHugePage(page =>
+        {
+            var before = CountBytesFromDisk();
+            Assert.Equal(Length, _file.ReadUncached(page[..Length], 0));
+            Assert.Equal(!isAppended, CountBytesFromDisk() - before >= Length);
+            Assert.True(page.StartsWith(_bytes.AsSpan(0, Length)));
+        });
+
+        static long CountBytesFromDisk() =>
+            long.Parse(
+                File.ReadLines("/proc/thread-self/io").Single(line => line.StartsWith("read_bytes", StringComparison.Ordinal))[11..],
+                provider: null
+            );
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Failed_direct_read_leaves_the_work_to_an_ordinary_one() =>
+        WithHugePage(page => Assert.Equal((0, 0), (DirectRead.Read(-1, page, 0), DirectRead.Read(Descriptor, page, -4096))));
 
     [PeerFact(Need.Linux)]
     public void Failed_residency_query_counts_as_resident_and_does_not_disable_later_queries()
@@ -136,6 +191,15 @@ public sealed unsafe partial class PageCacheTests : IDisposable
 
     [LibraryImport("libc", EntryPoint = "syscall")]
     private static partial nint Call(nint number, int descriptor, ulong* range, ulong* pages, uint flags);
+
+    private static void WithHugePage(Action<Span<byte>> use)
+    {
+        var pages = new HugePages();
+        var page = pages.Allocate();
+        Assert.Equal(0, page % PageAllocator.PageBytes);
+        use(new Span<byte>((void*)page, PageAllocator.PageBytes));
+        pages.Free(page);
+    }
 
     private void DropAll() => Assert.Equal(0, Advise(Descriptor, 0, 0, DontNeed));
 
