@@ -46,7 +46,6 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
             return default;
         }
 
-        using var scope = JsonInitializers.BeginRead();
         var value = JsonSerializer.Deserialize(bytes, _reading);
         return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes)
             ? value
@@ -83,7 +82,7 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
                 var options = new JsonSerializerOptions(type.Options)
                 {
                     PropertyNameCaseInsensitive = ignoresCase,
-                    TypeInfoResolver = type.Options.TypeInfoResolver?.WithAddedModifier(JsonInitializers.Preserve),
+                    TypeInfoResolver = type.Options.TypeInfoResolver?.WithAddedModifier(JsonInitializers.ReadOmittedAsZero),
                 };
                 options.MakeReadOnly();
                 return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));

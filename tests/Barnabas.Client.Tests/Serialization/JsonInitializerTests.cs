@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -46,10 +45,6 @@ public sealed partial class JsonInitializerTests
         Assert.Equal(2, Serdes.Json(Context.Default.Guarded).Deserialize("""{"Item":"a","Count":2}"""u8, false)!.Count);
 
     [Fact]
-    public void Accessor_with_a_body_sees_the_properties_that_precede_it() =>
-        Assert.Equal(20, Serdes.Json(Context.Default.Taxed).Deserialize("""{"Net":10,"Rate":2}"""u8, false)!.Gross);
-
-    [Fact]
     public void Type_with_accessor_bodies_keeps_its_initial_values()
     {
         var serde = Serdes.Json(Context.Default.Trimmed);
@@ -64,10 +59,6 @@ public sealed partial class JsonInitializerTests
     [Fact]
     public void Lazy_getter_does_not_run_before_the_object_is_complete() =>
         Assert.Equal("TEA", Serdes.Json(Context.Default.Slugged).Deserialize("""{"Name":"Tea"}"""u8, false)!.Slug);
-
-    [Fact]
-    public void Setter_still_supplies_the_value_of_an_absent_property_without_an_initializer() =>
-        Assert.Empty(Serdes.Json(Context.Default.Trimmed).Deserialize("""{"Id":"a"}"""u8, false)!.Tags);
 
     [Fact]
     public void Constructor_runs_once_with_the_values_of_the_record()
@@ -148,37 +139,36 @@ public sealed partial class JsonInitializerTests
                 new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = Context.Default }.GetTypeInfo(typeof(Plain));
     }
 
-    [Theory, InlineData("""{"Count":2}""", true), InlineData("""{"Count":"no number"}""", false)]
-    public void Finalizer_runs_once_and_only_for_a_constructed_object(string json, bool isValid)
+    [Fact]
+    public void Populated_collections_keep_their_entries_and_a_setter_with_a_body_gets_no_null()
     {
-        var before = Finalized.Finalizations;
+        var serde = Serdes.Json(new Context(new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault }).Populated);
 
-        Assert.Equal(isValid, TryRead(json));
+        var value = serde.Deserialize("""{"Fixed":[2],"Replaceable":[2],"Name":" a "}"""u8, false)!;
 
-        // An object that is registered twice would be finalized again after the second collection.
-        for (var i = 0; i < 2; i++)
-        {
-            GC.Collect();
-            GC.WaitForPendingFinalizers();
-        }
-
-        Assert.Equal(isValid ? 1 : 0, Finalized.Finalizations - before);
-
-        // The object must not stay reachable from the test's own frame.
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        static bool TryRead(string json) =>
-            Record.Exception(() => Serdes.Json(Context.Default.Finalized).Deserialize(Encoding.UTF8.GetBytes(json), false)) is null;
+        Assert.Equal([1, 2, 1, 2], [.. value.Fixed, .. value.Replaceable!]);
+        Assert.Equal(("a", 0, null, 5), (value.Name, value.Count, value.Limit, value.Settable));
     }
 
-    internal sealed class Finalized
+    internal sealed class Populated
     {
-        private static int _finalizations;
+        [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+        public List<int> Fixed { get; } = [1];
 
-        ~Finalized() => Interlocked.Increment(ref _finalizations);
+        [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+        public List<int>? Replaceable { get; init; } = [1];
 
-        public static int Finalizations => Volatile.Read(ref _finalizations);
+        public string? Name
+        {
+            get;
+            init => field = value!.Trim();
+        }
 
-        public int Count { get; init; } = 1;
+        public int Count { get; init; } = 4;
+
+        public int? Limit { get; init; } = 4;
+
+        public int Settable { get; set; } = 5;
     }
 
     internal sealed class Encoded
@@ -224,12 +214,6 @@ public sealed partial class JsonInitializerTests
             get => field.ToUpperInvariant();
             init;
         } = "eur";
-
-        public string[] Tags
-        {
-            get;
-            init => field = value ?? [];
-        } = null!;
     }
 
     internal sealed record Observed(string Id, long Limit = 3) : IJsonOnDeserializing, IJsonOnDeserialized
@@ -345,7 +329,7 @@ public sealed partial class JsonInitializerTests
         public int Height { get; init; } = 4;
     }
 
-    [JsonSerializable(typeof(Finalized))]
+    [JsonSerializable(typeof(Populated))]
     [JsonSerializable(typeof(Slugged))]
     [JsonSerializable(typeof(Trimmed))]
     [JsonSerializable(typeof(Observed))]
