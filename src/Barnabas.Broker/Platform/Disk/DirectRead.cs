@@ -39,7 +39,8 @@ internal static unsafe partial class DirectRead
     public static int Read(int descriptor, Span<byte> buffer, long position)
     {
         // The flag would affect all users of a descriptor. This path also reaches a file that was renamed or deleted.
-        var direct = Open($"/proc/self/fd/{descriptor}", FileDiskNative.ReadOnly | FileDiskNative.CloseOnExec | DirectFlag);
+        const int Flags = FileDiskNative.ReadOnly | FileDiskNative.CloseOnExec | FileDiskNative.NoAccessTime;
+        var direct = Open($"/proc/self/fd/{descriptor}", Flags | DirectFlag);
         if (direct < 0)
         {
             return 0;

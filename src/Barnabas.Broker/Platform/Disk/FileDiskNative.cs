@@ -13,11 +13,11 @@ internal static unsafe partial class FileDiskNative
         ReadWrite = 2,
         Create = 0x40,
         TruncateOnOpen = 0x200,
+        NoAccessTime = 0x40000,
         CloseOnExec = 0x80000;
     private const int EndOfFile = 2,
         KeepSize = 1,
-        SetLock = 6,
-        NoAccessTime = 0x40000;
+        SetLock = 6;
     private const short WriteLock = 1;
 
     /// <summary>EXDEV, which has this value on all Unix systems.</summary>

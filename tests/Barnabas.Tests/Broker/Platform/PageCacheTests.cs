@@ -115,6 +115,21 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    public void Page_asks_the_kernel_for_a_huge_page()
+    {
+        Assert.SkipUnless(HugePages.AreAvailable, "needs transparent huge pages");
+        var pages = new HugePages();
+        var page = pages.Allocate();
+
+        // The kernel merges adjacent mappings, and lists them in ascending order.
+        var flags = File.ReadLines("/proc/self/smaps")
+            .SkipWhile(line => !char.IsAsciiHexDigitLower(line[0]) || Convert.ToInt64(line.Split('-', ' ')[1], 16) <= page)
+            .First(line => line.StartsWith("VmFlags", StringComparison.Ordinal));
+        pages.Free(page);
+        Assert.Contains("hg", flags.Split(' '));
+    }
+
+    [PeerFact(Need.Linux)]
     public void Failed_direct_read_leaves_the_work_to_an_ordinary_one() =>
         WithHugePage(page => Assert.Equal((0, 0), (DirectRead.Read(-1, page, 0), DirectRead.Read(Descriptor, page, -4096))));
 
