@@ -37,7 +37,7 @@ public sealed class HostingPageTests
             "page",
             new[] { Usings, string.Concat(parts[false]) }.Concat(parts[true]).Select(text => CSharpSyntaxTree.ParseText(text)),
             assemblies.Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable)
+            Page.BuiltPage.Options
         );
         Assert.Empty(compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning));
     }

@@ -46,7 +46,7 @@ public partial class BuiltPage : IDisposable
             ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
                 .Split(Path.PathSeparator)
                 .Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable)
+            Options
         );
         var compiled = compilation.Emit(Path.Join(_folder.Path, "page.dll"));
         Errors = string.Join('\n', compiled.Diagnostics.Where(found => found.Severity >= DiagnosticSeverity.Warning));
@@ -57,6 +57,14 @@ public partial class BuiltPage : IDisposable
             File.Copy(library, Path.Join(_folder.Path, Path.GetFileName(library)));
         }
     }
+
+    /// <summary>The options of a new project. Like the SDK's, they accept a library that was built for an earlier runtime.</summary>
+    public static CSharpCompilationOptions Options { get; } =
+        new(
+            OutputKind.ConsoleApplication,
+            nullableContextOptions: NullableContextOptions.Enable,
+            specificDiagnosticOptions: [new("CS1701", ReportDiagnostic.Suppress)]
+        );
 
     /// <summary>The compiler's errors and warnings.</summary>
     public string Errors { get; }
