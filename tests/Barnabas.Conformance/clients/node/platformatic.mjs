@@ -82,7 +82,7 @@ async function groupWork (admin, total) {
   const committed = await admin.listConsumerGroupOffsets({ groups: [group] })
   assert.equal(committed[0].topics[0].partitions.reduce((sum, p) => sum + Number(p.committedOffset), 0), total)
   assert.ok((await admin.listGroups()).has(group))
-  assert.equal((await admin.describeGroups({ groups: [group] })).get(group).state, 'EMPTY')
+  assert.equal((await admin.describeGroups({ groups: [group] })).get(group).state, 'Empty')
   const deleted = await admin.deleteRecords({ topics: [{ name: topic, partitions: [{ partition: 0, offset: 1n }] }] })
   assert.equal(deleted[0].partitions[0].lowWatermark, 1n)
   await admin.deleteGroups({ groups: [group] })

@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using System.Text;
 using Npgsql.Replication;
 using Npgsql.Replication.Internal;
 using Npgsql.Replication.PgOutput;
@@ -60,8 +60,9 @@ internal sealed class WalConnection : IAsyncDisposable
     /// <summary>Returns the LSN at which a timeline left an earlier one, or null if the earlier one is not its ancestor.</summary>
     public async Task<LsnPosition?> FindSwitchPointAsync(uint timeline, uint earlier, CancellationToken cancellationToken)
     {
-        object[] file = await _guard.RunAsync(ReadSingleRow(_connection, $"TIMELINE_HISTORY {timeline}", _guard.Token), cancellationToken);
-        return ((string)file[1])
+        TimelineHistoryFile file = await _guard.RunAsync(_connection.TimelineHistory(timeline, _guard.Token), cancellationToken);
+        return Encoding
+            .UTF8.GetString(file.Content)
             .Split('\n')
             .Select(line => line.Split('\t'))
             .Where(fields => fields.Length > 1 && fields[0] == $"{earlier}")
@@ -90,13 +91,13 @@ internal sealed class WalConnection : IAsyncDisposable
     {
         Confirm(position);
 
-        // Npgsql's own decoder allocates for each value, so the messages are read as bytes. Npgsql does not escape the options.
+        // Npgsql's own decoder allocates for each value, so the messages are read as bytes.
         _messages = _connection
             .StartLogicalReplication(
                 new PgOutputReplicationSlot(names.Slot),
                 _guard.Token,
                 new NpgsqlLogSequenceNumber(position.Value),
-                [new("proto_version", "1"), new("publication_names", SqlText.Quote(names.Publication).Replace("'", "''"))]
+                [new("proto_version", "1"), new("publication_names", SqlText.Quote(names.Publication))]
             )
             .GetAsyncEnumerator(CancellationToken.None);
     }
@@ -112,14 +113,6 @@ internal sealed class WalConnection : IAsyncDisposable
     public void Confirm(LsnPosition position) => _connection.SetReplicationStatus(new NpgsqlLogSequenceNumber(position.Value));
 
     public ValueTask DisposeAsync() => _guard.CloseAsync(_connection.DisposeAsync);
-
-    /// <summary>Npgsql's public TimelineHistory expects bytea, and fails on the text that PostgreSQL 14 and later return.</summary>
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern Task<object[]> ReadSingleRow(
-        ReplicationConnection connection,
-        string command,
-        CancellationToken cancellationToken
-    );
 
     private async Task ReadMessageAsync()
     {
