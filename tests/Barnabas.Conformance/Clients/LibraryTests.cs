@@ -26,8 +26,7 @@ public sealed class LibraryTests(BrokerFixture fixture)
     public void Kafkajs_administers_produces_and_consumes() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
 
     [BrokerFact(Need.Node)]
-    public void Platformatic_kafka_administers_produces_and_consumes() =>
-        Run("node", "node/platformatic.mjs", "none gzip snappy lz4 zstd");
+    public void Platformatic_kafka_administers_produces_and_consumes() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4 zstd");
 
     [BrokerFact(Need.ConfluentPython)]
     public void Confluent_kafka_python_runs_transactions() => Run(DebianPython, "python/confluent_txn.py", "transactions");
