@@ -99,7 +99,7 @@ internal sealed class IncompleteReplica(
         }
         else if (NeedsCopy && Directory.Health.FreeSpace.IsMeasured)
         {
-            CopyAgain();
+            CopyAgain(partition);
         }
 
         replicas.Assignments.Flush();
@@ -108,9 +108,9 @@ internal sealed class IncompleteReplica(
 
     private void Resign(PartitionImage partition)
     {
-        if (_resignedEpoch != partition.LeaderEpoch)
+        if (_resignedEpoch != partition.PartitionEpoch)
         {
-            _resignedEpoch = partition.LeaderEpoch;
+            _resignedEpoch = partition.PartitionEpoch;
             replicas.Assignments.AddOffline(
                 replica.TopicId,
                 replica.Partition.Partition,
@@ -134,11 +134,18 @@ internal sealed class IncompleteReplica(
         }
     }
 
-    private void CopyAgain()
+    private void CopyAgain(PartitionImage partition)
     {
         var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + missing.EstimateSize(replica.View, replica.State.Config));
         if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
+            // A proposal to add this replica to the ISR can still be on its way. The resignation makes the controller reject it.
+            if (partition.GetDirectory(NodeId) != DirectoryIds.Outdated && replicas.Image.Features.MetadataVersion.HasDirectories)
+            {
+                Resign(partition);
+                return;
+            }
+
             replicas.Recreate(replica);
             ReserveSpace(directory, sizeBytes);
         }

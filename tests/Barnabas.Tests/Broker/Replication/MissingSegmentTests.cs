@@ -3,6 +3,7 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -371,6 +372,33 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await _leader.Start();
         Polling.Until(() => _leader.Log.Contains("t-0 is repaired", StringComparison.Ordinal) || HasNoSpace);
         Assert.Equal(2, GetFiles(_leader, "*.log").Length);
+    }
+
+    [Fact]
+    public async Task Replica_outside_the_ISR_keeps_its_log_until_the_controller_has_fenced_pending_proposals()
+    {
+        await StartAsync("compact", minIsr: 1);
+        await _leader.Stop();
+        Damage(_leader, 4);
+        var spareBytes = 500L;
+        LimitSpace(() => Volatile.Read(ref spareBytes));
+        await _leader.Start();
+        Polling.Until(() => HasNoSpace);
+
+        await _controller.Stop();
+        Volatile.Write(ref spareBytes, 1L << 30);
+        Polling.Until(() =>
+            _leader.Replicas.Find("t", 0) is not { IsIncomplete: true } replica
+            || (replica.RepairOutlook == RepairOutlook.NeedsCopy && replica.Shard.Health.FreeSpace.Has(1 << 20))
+        );
+
+        // The replica decides five times a second.
+        await Task.Delay(1000);
+        Assert.Empty(Directory.GetDirectories(_leader.Data, "*-stray"));
+
+        await _controller.Start();
+        AssertReplicas(All);
+        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
     }
 
     [Fact]
