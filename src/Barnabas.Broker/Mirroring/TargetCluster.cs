@@ -11,6 +11,7 @@ using Barnabas.Cluster.Groups.Admin;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring;
@@ -58,6 +59,20 @@ internal sealed class TargetCluster(BrokerContext broker, BrokerMirrorsDependenc
                 (error, response) => done((response, error))
             )
         );
+
+    /// <summary>Returns whether <see cref="Image"/> has all metadata that was committed before this call.</summary>
+    public async Procedure<bool> IsImageCurrentAsync()
+    {
+        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
+        var (response, _) = await SendToControllerAsync<DescribeQuorumResponse>(request);
+
+        // A broker that lacks the permission cannot know, and must still be able to act.
+        return response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed
+            || (
+                response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, HighWatermark: >= 0 } quorum] }]
+                && Image.EndOffset >= quorum.HighWatermark
+            );
+    }
 
     /// <summary>Sets keys of a resource, and deletes those with the value null. Returns any error.</summary>
     public async Procedure<ApiError> SetConfigsAsync(ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> values)

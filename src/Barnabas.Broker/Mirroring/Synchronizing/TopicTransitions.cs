@@ -51,7 +51,14 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         Check.That(!isSettled || current.Select(report => report.Partition).SequenceEqual(Enumerable.Range(0, reports.Length)));
         if (settings.State != MirrorState.Promoting && current.Find(report => report.IsFailed) is { } failed)
         {
-            await context.FailAsync(topic, failed.Error);
+            // A deposed leader lacks the records that its successor has mirrored, and may find them deleted in the source.
+            if (
+                await context.Local.IsImageCurrentAsync()
+                && context.Local.Image.Topics.Find(topic.Image.Id)?.Find(failed.Partition)?.LeaderEpoch == failed.LeaderEpoch
+            )
+            {
+                await context.FailAsync(topic, failed.Error);
+            }
         }
         else if (settings.State == MirrorState.Mirroring && current.Count(report => report.CaughtUpAgeMs >= 0) == reports.Length)
         {
