@@ -254,7 +254,9 @@ public sealed class LocalReplicas
             else
             {
                 UpdateState(replica, partition, config, round);
-                if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
+
+                // A resignation can be committed after the replica has become complete.
+                if (IsOutdated(before?.Find(i)) || (IsOutdated(partition) && !replica.IsIncomplete))
                 {
                     ReportDirectory(replica);
                 }
@@ -263,6 +265,8 @@ public sealed class LocalReplicas
 
         return missing;
     }
+
+    private bool IsOutdated(PartitionImage? partition) => partition?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated;
 
     private void ApplyConfigs(MetadataDelta delta, ChangeRound round, List<MissingPartitions> missing)
     {
@@ -283,7 +287,7 @@ public sealed class LocalReplicas
                     if (Table.Find(topic.Id, i) is { } replica)
                     {
                         UpdateState(replica, topic.Partitions[i], config, round);
-                        if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
+                        if (IsOutdated(topic.Partitions[i]))
                         {
                             ReportDirectory(replica);
                         }
@@ -508,6 +512,9 @@ public sealed class LocalReplicas
     internal void Recreate(Replica replica)
     {
         var (topic, index, round) = (_image.Topics.Find(replica.TopicId)!, replica.Partition.Partition, BeginRound());
+
+        // The metadata has a marker instead of the directory, whose space the copy has reserved.
+        Moves.KeepDirectory(replica.Partition, _dependencies.Directories.GetDirectory(replica));
         Remove(topic, index, Incomplete, keepsFiles: true, round);
         _opener.Creations.Add(_image.EndOffset, [new(topic.Name, topic.Id, [index])]);
         round.Done();

@@ -115,6 +115,9 @@ public sealed class LocalMoves
         }
     }
 
+    /// <summary>Makes a replica's replacement start in the same directory.</summary>
+    internal void KeepDirectory(TopicPartition partition, ReplicaDirectory directory) => _preferredDirectories[partition] = directory;
+
     /// <summary>Removes and returns the preferred directory of a partition that is about to be created, or null.</summary>
     internal ReplicaDirectory? TakePreferredDirectory(TopicPartition partition) =>
         _preferredDirectories.Remove(partition, out var preferred) && preferred.IsOnline ? preferred : null;

@@ -85,6 +85,8 @@ internal sealed class FollowerProgress(Replica replica)
 
         if (PartitionReader.CheckRange(view, fetchOffset) is not ErrorCode.None and var rangeError)
         {
+            // The follower may be about to discard its log, so its earlier position must not admit it to the ISR.
+            Find(followerId)?.ForgetEnd();
             return new FollowerFetchResult(rangeError, null);
         }
 
@@ -122,6 +124,12 @@ internal sealed class FollowerProgress(Replica replica)
         var epochs = view.Epochs;
         var epochStart = epochs.Latest == replica.State.LeaderEpoch ? epochs.Entries[^1].StartOffset : view.LogEndOffset;
         if (replica.CheckLeader(-1) != ErrorCode.None || end < view.HighWatermark || end < epochStart)
+        {
+            return false;
+        }
+
+        // An incomplete follower sends the end of its gap as its log start offset.
+        if (GetStartOffset(followerId) > end)
         {
             return false;
         }
@@ -377,6 +385,8 @@ internal sealed class FollowerProgress(Replica replica)
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
+
+        public void ForgetEnd() => Volatile.Write(ref _end, -1);
 
         /// <summary>Discards the earlier fetches as evidence that the follower keeps up or lags.</summary>
         public void ResetLag() => (CaughtUpUs, _leaderEndOffset, _behindUs) = (NeverUs, long.MaxValue, 0);

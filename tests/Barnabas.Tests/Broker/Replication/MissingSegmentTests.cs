@@ -402,6 +402,35 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Complete_replica_rejoins_after_a_late_resignation()
+    {
+        await StartAsync(minIsr: 1);
+        var (directory, epoch) = (Partition.GetDirectory(2), Partition.PartitionEpoch);
+        var replica = _follower.Replicas.Find("t", 0)!;
+        var replicas = _follower.Running.Core.Broker!.Logs.Replicas;
+        replicas.Post(() =>
+        {
+            replicas.Assignments.AddOffline(replica.TopicId, 0, directory, DirectoryIds.Outdated);
+            replicas.Assignments.Flush();
+        });
+        Polling.Until(() => Partition is { Isr.Length: 2 } now && now.PartitionEpoch > epoch && now.GetDirectory(2) == directory);
+    }
+
+    [Fact]
+    public async Task Whole_copy_stays_in_the_directory_whose_space_it_has_checked()
+    {
+        await StartAsync("compact");
+        await _leader.Stop();
+        Damage(_leader, 4);
+
+        // The other directory is empty, and would receive a new replica.
+        _leader.SetDirectories("empty", "data");
+        await _leader.Start();
+        Polling.Until(() => Directory.GetDirectories(_leader.Data, "*-stray").Length == 1 && Partition.Isr.Length == 2);
+        Assert.Empty(Directory.GetDirectories(_leader.At("empty"), "t-0*"));
+    }
+
+    [Fact]
     public async Task Incomplete_replica_resigns_again_after_an_unclean_election()
     {
         await StartAsync(minIsr: 1);

@@ -188,6 +188,18 @@ public sealed class ReplicaTests
         Assert.True(isProposed);
     }
 
+    [Theory, InlineData(1, 0, true), InlineData(9, 0, false), InlineData(1, 3, false)]
+    public void Follower_that_is_out_of_range_or_has_a_gap_is_not_proposed(long offset, long start, bool expected)
+    {
+        using var fixture = new ReplicaFixture(isr: [1]);
+        fixture.Append();
+        fixture.Fetch(2, 1, lastEpoch: 5);
+        fixture.Fetch(2, offset, start: start);
+        var isProposed = false;
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.Equal(expected, isProposed);
+    }
+
     [Fact]
     public void Follower_progress_is_reset_in_a_new_leader_epoch()
     {
