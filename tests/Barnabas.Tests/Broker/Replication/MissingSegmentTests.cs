@@ -425,6 +425,7 @@ public sealed class MissingSegmentTests : IAsyncDisposable
 
         // The other directory is empty, and would receive a new replica.
         _leader.SetDirectories("empty", "data");
+        _leader.Settings.Add($"metadata.log.dir={_leader.Data}");
         await _leader.Start();
         Polling.Until(() => Directory.GetDirectories(_leader.Data, "*-stray").Length == 1 && Partition.Isr.Length == 2);
         Assert.Empty(Directory.GetDirectories(_leader.At("empty"), "t-0*"));
