@@ -48,7 +48,7 @@ internal static unsafe partial class DirectRead
 
         fixed (byte* start = buffer)
         {
-            var read = ReadAt(direct, start, buffer.Length & -SectorBytes, position);
+            var read = FileDiskNative.PRead(direct, start, (nuint)(buffer.Length & -SectorBytes), position);
             FileDiskNative.Close(direct);
             return (int)Math.Max(0, read);
         }
@@ -57,7 +57,4 @@ internal static unsafe partial class DirectRead
     // Unlike FileDiskNative.Open, this does not spend the reserve of descriptors.
     [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "pread")]
-    private static partial nint ReadAt(int descriptor, byte* buffer, nint length, long position);
 }

@@ -305,7 +305,7 @@ internal static unsafe partial class FileDiskNative
     private static partial int CloseFile(int descriptor);
 
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
-    private static partial nint PRead(int descriptor, byte* buffer, nuint length, long position);
+    internal static partial nint PRead(int descriptor, byte* buffer, nuint length, long position);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     private static partial nint PWrite(int descriptor, byte* buffer, nuint length, long position);
