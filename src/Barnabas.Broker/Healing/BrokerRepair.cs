@@ -113,6 +113,8 @@ internal sealed class BrokerRepair : BrokerFeature
                 RepairState.NoIntactCopy => "none, because no reachable replica was intact",
                 RepairState.Denied => "none, because another broker denied the fetch of its copy",
                 RepairState.AwaitsController => "none, because the controller could not let the replica leave the ISR for a new copy",
+                RepairState.OldMetadataVersion =>
+                    "none, because the broker has started below metadata.version 3.7-IV2, which a whole copy needs",
                 RepairState.NoSpace => "none, because the disk had no space for the repair",
                 _ => HealingConditions.Disabled,
             },

@@ -123,11 +123,7 @@ internal sealed class IncompleteReplica(
     // The other replicas have failed meanwhile, and this one still has the latest records.
     private void WithdrawResignation(PartitionImage partition)
     {
-        if (
-            _resignedEpoch is not null
-            && partition.GetDirectory(NodeId) == DirectoryIds.Outdated
-            && !replicas.Moves.OwnsAssignment(replica)
-        )
+        if (_resignedEpoch is not null && partition.IsOutdated(NodeId) && !replicas.Moves.OwnsAssignment(replica))
         {
             _resignedEpoch = null;
             replicas.Assignments.Add(replica, Directory, DirectoryIds.Outdated);
@@ -139,8 +135,8 @@ internal sealed class IncompleteReplica(
         var (directory, sizeBytes) = (Directory, replica.View.SizeBytes + missing.EstimateSize(replica.View, replica.State.Config));
         if (directory.Health.FreeSpace.Has(directory.PendingCopyBytes + sizeBytes))
         {
-            // A proposal to add this replica to the ISR can still be on its way. The resignation makes the controller reject it.
-            if (partition.GetDirectory(NodeId) != DirectoryIds.Outdated && replicas.Image.Features.MetadataVersion.HasDirectories)
+            // An earlier fetch could still admit this replica to the ISR. The resignation prevents that until the copy has caught up.
+            if (!partition.IsOutdated(NodeId))
             {
                 Resign(partition);
                 return;

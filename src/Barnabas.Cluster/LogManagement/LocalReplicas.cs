@@ -63,6 +63,7 @@ public sealed class LocalReplicas
                 Post(() => Rewind(replica, directory, wasTruncating));
             };
             directory.Health.ReplicaFailed = replica => Post(() => ReportOffline(replica));
+            directory.Health.ReplicaCaughtUp = replica => Post(() => OnCaughtUp(replica));
         }
     }
 
@@ -254,9 +255,7 @@ public sealed class LocalReplicas
             else
             {
                 UpdateState(replica, partition, config, round);
-
-                // A resignation can be committed after the replica has become complete.
-                if (IsOutdated(before?.Find(i)) || (IsOutdated(partition) && !replica.IsIncomplete))
+                if (IsOutdated(before?.Find(i)) || IsOutdated(partition))
                 {
                     ReportDirectory(replica);
                 }
@@ -266,7 +265,7 @@ public sealed class LocalReplicas
         return missing;
     }
 
-    private bool IsOutdated(PartitionImage? partition) => partition?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated;
+    private bool IsOutdated(PartitionImage? partition) => partition?.IsOutdated(_dependencies.NodeId) == true;
 
     private void ApplyConfigs(MetadataDelta delta, ChangeRound round, List<MissingPartitions> missing)
     {
@@ -313,13 +312,24 @@ public sealed class LocalReplicas
         }
     }
 
+    private void OnCaughtUp(Replica replica)
+    {
+        if (IsCurrent(replica) && IsOutdated(_image.Topics.Find(replica.TopicId)!.Partitions[replica.Partition.Partition]))
+        {
+            ReportDirectory(replica);
+
+            // The replicas that have caught up together share one request.
+            Post(Assignments.Flush);
+        }
+    }
+
     // After a move, the image may not include an earlier report of the source yet, so it cannot show whether this one is needed.
     private void ReportDirectory(Replica replica, bool hasMoved = false)
     {
         var topic = _image.Topics.Find(replica.TopicId)!;
         if (
             !Moves.OwnsAssignment(replica)
-            && ReplicaRules.Decide(_inspector.InspectOpen(_image, topic, replica.Log)).Report == ReplicaReport.Directory
+            && ReplicaRules.Decide(_inspector.InspectOpen(_image, topic, replica)).Report == ReplicaReport.Directory
         )
         {
             var assigned = hasMoved ? default : topic.Partitions[replica.Partition.Partition].GetDirectory(_dependencies.NodeId);

@@ -67,10 +67,13 @@ public sealed record BrokerImage
     }
 
     /// <summary>
-    /// Whether a replica in the directory is usable: the directory is online, or the replica has no directory assignment yet.
+    /// Whether a replica in the directory is usable: the directory is online, or the replica has no directory assignment yet. A broker
+    /// that has registered before the metadata version had directories lists none, so only a marker takes its replicas offline.
     /// </summary>
     public bool IsDirectoryOnline(Uuid directory) =>
-        directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating || Directories.Contains(directory);
+        directory == DirectoryIds.Unassigned
+        || directory == DirectoryIds.Migrating
+        || (Directories.IsEmpty ? !DirectoryIds.IsOffline(directory) : Directories.Contains(directory));
 
     /// <summary>Returns the advertised endpoint of a listener, or null if the broker has no listener with that name.</summary>
     public NodeEndpoint? FindEndpoint(string listener)

@@ -60,6 +60,9 @@ public sealed record PartitionImage
     public Uuid GetDirectory(int brokerId) =>
         Replicas.IndexOf(brokerId) is >= 0 and var index ? Directories[index] : DirectoryIds.Unassigned;
 
+    /// <summary>Whether the broker has reported its replica as <see cref="DirectoryIds.Outdated"/>.</summary>
+    public bool IsOutdated(int brokerId) => GetDirectory(brokerId) == DirectoryIds.Outdated;
+
     /// <summary>
     /// Whether the ISR is not empty and excludes the broker, so that the broker can replicate every committed record from others.
     /// </summary>
@@ -175,4 +178,7 @@ public static class DirectoryIds
     /// No directory of the broker has the replica. The broker creates it empty if an unclean election makes it the leader.
     /// </summary>
     public static readonly Uuid Missing = new(0, 99);
+
+    /// <summary>Whether an ID marks a replica as offline.</summary>
+    public static bool IsOffline(Uuid id) => id == Lost || id == Outdated || id == Missing;
 }

@@ -27,6 +27,9 @@ public enum RepairState
 
     /// <summary><c>barnabas.healing.enable</c> is false.</summary>
     Disabled,
+
+    /// <summary>The replica needs a new copy, but its broker has registered below metadata version 3.7-IV2.</summary>
+    OldMetadataVersion,
 }
 
 /// <summary>A damaged replica. Immutable.</summary>
@@ -51,7 +54,8 @@ public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairSt
                 $"start all replicas, or copy the topic from its source again with '{CopyCommand}'; see {NoIntactCopySection}",
             RepairState.NoIntactCopy => $"follow {NoIntactCopySection}",
             RepairState.Denied => "grant the brokers' principal READ on the topic",
-            RepairState.AwaitsController => "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
+            RepairState.AwaitsController or RepairState.OldMetadataVersion =>
+                "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
             RepairState.NoSpace when CopyCommand is not null || Replica.State.Config.Cleanup == CleanupPolicy.Compact =>
                 "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",

@@ -251,6 +251,12 @@ internal sealed class ReplicaRepair
             return RepairState.NoIntactCopy;
         }
 
+        // Only a directory marker keeps an unfinished copy from being elected.
+        if (_dependencies.Metadata.Image.Brokers.Find(_dependencies.NodeId) is { Directories.IsEmpty: true })
+        {
+            return RepairState.OldMetadataVersion;
+        }
+
         if (state.IsLeader)
         {
             return RepairState.AwaitsController;

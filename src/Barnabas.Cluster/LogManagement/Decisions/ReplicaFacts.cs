@@ -124,6 +124,9 @@ public readonly record struct ReplicaFacts
     /// <summary>Whether the copy lacks a range of records before its end.</summary>
     public bool HasGap { get; init; }
 
+    /// <summary>Whether another broker leads, and the opened copy has a gap or has never reached a leader's high watermark.</summary>
+    public bool IsCatchingUp { get; init; }
+
     public Absence Absence { get; init; }
 
     /// <summary>Whether the assigned directory has the remains of a move, and no directory has a copy.</summary>

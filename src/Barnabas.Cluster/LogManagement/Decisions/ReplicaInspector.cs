@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 
@@ -57,12 +58,17 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
     }
 
     /// <summary>Returns the facts of a replica that the broker has opened.</summary>
-    public ReplicaFacts InspectOpen(MetadataImage image, TopicImage topic, PartitionLog log) =>
-        ReadMetadata(image, topic, log.Partition.Partition) with
+    public ReplicaFacts InspectOpen(MetadataImage image, TopicImage topic, Replica replica)
+    {
+        var (index, hasGap) = (replica.Partition.Partition, replica.Log.Missing is not null);
+        var leaderId = topic.Partitions[index].Leader;
+        return ReadMetadata(image, topic, index) with
         {
             Copies = Copies.Current,
-            HasGap = log.Missing is not null,
+            HasGap = hasGap,
+            IsCatchingUp = leaderId != PartitionImage.NoLeader && leaderId != nodeId && (hasGap || !replica.Following.HasCaughtUp),
         };
+    }
 
     /// <summary>
     /// Returns the facts of the assigned replicas with at least this replication factor, as the listings and checkpoints show them. Use it

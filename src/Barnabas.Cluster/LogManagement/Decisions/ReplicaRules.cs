@@ -58,11 +58,14 @@ public static class ReplicaRules
         ),
         new(
             ReplicaReason.StillOutdated,
-            "The copy was reported as outdated, and either must be complete, or has a gap and is in the ELR",
+            "The copy was reported as outdated, and must be complete, is still catching up with a leader, or has a gap and is in the ELR",
             // A controller of Kafka or of an earlier release leaves an outdated replica in the ELR.
             facts =>
                 facts is { HasCopy: true, Placement: Placement.ReportedOutdated }
-                && facts is { MayLackRecords: false } or { HasGap: true, Membership: Membership.ElrWithIsr or Membership.ElrWithoutIsr },
+                && facts
+                    is { MayLackRecords: false }
+                        or { IsCatchingUp: true }
+                        or { HasGap: true, Membership: Membership.ElrWithIsr or Membership.ElrWithoutIsr },
             ReplicaAction.Open,
             ReplicaReport.None
         ),

@@ -143,8 +143,7 @@ public sealed class LocalMoves
 
     // A move would report its destination, and thereby make the replica electable.
     private bool IsOutdated(Replica? replica) =>
-        replica is not null
-        && _replicas.Image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.GetDirectory(_nodeId) == DirectoryIds.Outdated;
+        replica is not null && _replicas.Image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.IsOutdated(_nodeId) == true;
 
     // A running move may be too far along to cancel, so the latest request is evaluated again when it ends.
     private void MoveTo(TopicPartition partition, ReplicaDirectory to)

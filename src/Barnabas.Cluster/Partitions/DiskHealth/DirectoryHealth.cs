@@ -30,6 +30,11 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// </summary>
     internal Action<Replica>? ReplicaFailed { get; set; }
 
+    /// <summary>
+    /// Called on the shard when a follower first reaches its leader's high watermark. Set once, before the first replica is created.
+    /// </summary>
+    internal Action<Replica>? ReplicaCaughtUp { get; set; }
+
     /// <summary>Receives the calls of <see cref="Replica.Suspect"/>. Set once, before the first replica is created.</summary>
     internal Action<Replica, long>? Suspected { get; set; }
 

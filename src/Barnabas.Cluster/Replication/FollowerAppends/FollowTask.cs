@@ -124,7 +124,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         {
             // The next fetch confirms that all earlier records, or the log start offset, are on disk. A log may need several truncations,
             // so the high watermark of a diverging response must not apply to the records that remain.
-            PrepareOffsetUpdate(Diverging is null ? HighWatermark : 0, LogStartOffset);
+            PrepareOffsetUpdate(Diverging is null && !ResetsLog ? HighWatermark : -1, LogStartOffset);
             Error = ErrorCode.ReplicaNotAvailable;
         }
 

@@ -26,6 +26,13 @@ internal sealed class FollowerAppender(Replica replica)
     /// <summary>The epoch of the last record, or -1 for an empty log. Valid once staged batches are published.</summary>
     public int LastEpoch => replica.View.Epochs.GetEpochAt(replica.View.LogEndOffset - 1);
 
+    /// <summary>Whether the log has reached a leader's high watermark since it was opened. Any thread may read it.</summary>
+    public bool HasCaughtUp
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Whether this epoch's leader has records that this log has lost. Any thread may read it.</summary>
     public bool LeaderHasMissing { get; set; }
 
@@ -87,6 +94,11 @@ internal sealed class FollowerAppender(Replica replica)
             HighWatermark = Math.Max(HighWatermark, response.HighWatermark);
             LogStartOffset = Math.Max(LogStartOffset, response.LogStartOffset);
             replica.Touch();
+            if (!HasCaughtUp && response.HighWatermark >= 0 && replica.Log.LogEndOffset >= response.HighWatermark)
+            {
+                HasCaughtUp = true;
+                replica.Shard.Health.ReplicaCaughtUp?.Invoke(replica);
+            }
         }
 
         return error;
@@ -241,7 +253,7 @@ internal sealed class FollowerAppender(Replica replica)
 /// <param name="FetchOffset">The fetch offset in the request.</param>
 /// <param name="LastEpoch">The epoch of the follower's last record at the time of the request.</param>
 /// <param name="Batches">The complete batches from the fetch offset. May be empty.</param>
-/// <param name="HighWatermark">The leader's high watermark.</param>
+/// <param name="HighWatermark">The leader's high watermark, or -1 if none applies.</param>
 /// <param name="LogStartOffset">The leader's log start offset, which the follower adopts.</param>
 /// <param name="IsLeaderIncomplete">Whether the leader has <see cref="PartitionLog.Missing"/> records.</param>
 internal readonly record struct LeaderResponse(

@@ -1,10 +1,14 @@
 using Barnabas.Base;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.Reading;
+using Barnabas.Cluster.Repair;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
@@ -24,11 +28,14 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     private readonly TempFolder _store = new();
     private string[] _settings = [];
     private string _topic = "t";
+    private short? _metadataVersion;
     private TestNode _controller = null!,
         _follower = null!,
         _leader = null!;
 
-    private PartitionImage Partition => _controller.Running.Core.Metadata.Driver.Publisher.Image.Topics.Find(_topic)!.Partitions[0];
+    private MetadataImage Image => _controller.Running.Core.Metadata.Driver.Publisher.Image;
+
+    private PartitionImage Partition => Image.Topics.Find(_topic)!.Partitions[0];
 
     private string Address => $"127.0.0.1:{_controller.Port}";
 
@@ -402,6 +409,77 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Late_fetch_of_the_discarded_log_does_not_admit_an_unfinished_copy_to_the_ISR()
+    {
+        _settings = ["replica.fetch.max.bytes=1"];
+        await StartAsync("compact", minIsr: 1);
+        SetTopic("follower.replication.throttled.replicas", "*");
+        await _leader.Stop();
+        Damage(_leader, 4);
+        var hasSpace = false;
+        LimitSpace(() => Volatile.Read(ref hasSpace) ? 1L << 30 : 500);
+        await _leader.Start();
+        Polling.Until(() => HasNoSpace);
+
+        // The copy stops within the quota's first burst.
+        _leader.Set(4, "3", "follower.replication.throttled.rate", "1", waitsForReplicas: false);
+        Volatile.Write(ref hasSpace, true);
+        Polling.Until(() => _leader.Replicas.Find("t", 0) is { IsIncomplete: false });
+        AwaitDirectoryReports();
+
+        var (leader, epoch) = (_follower.Replicas.Find("t", 0)!, Image.Brokers.Find(3)!.Epoch);
+        var proposal = new AlterPartitionRequest.PartitionData
+        {
+            LeaderEpoch = Partition.LeaderEpoch,
+            PartitionEpoch = Partition.PartitionEpoch,
+            NewIsrWithEpochs = [new() { BrokerId = 2 }, new() { BrokerId = 3, BrokerEpoch = epoch }],
+        };
+        using (var client = new WireClient(_port))
+        {
+            var request = new AlterPartitionRequest
+            {
+                BrokerId = 2,
+                BrokerEpoch = Image.Brokers.Find(2)!.Epoch,
+                Topics = [new() { TopicId = leader.TopicId, Partitions = [proposal] }],
+            };
+            Assert.Equal(ErrorCode.IneligibleReplica, client.Call<AlterPartitionResponse>(request, 3).Topics[0].Partitions[0].ErrorCode);
+        }
+
+        _leader.Set(4, "3", "follower.replication.throttled.rate", "1000000000", waitsForReplicas: false);
+        AssertReplicas(All);
+    }
+
+    [Fact]
+    public async Task Log_is_copied_only_once_the_metadata_version_has_directories()
+    {
+        _metadataVersion = 14;
+        await StartAsync("compact", minIsr: 1);
+        await _leader.Stop();
+        Damage(_leader, 4);
+        await _leader.Start();
+        Polling.Until(() => _leader.Running.Core.Broker!.Repair.Damage.Any(damage => damage.State == RepairState.OldMetadataVersion));
+        Assert.Empty(Directory.GetDirectories(_leader.Data, "*-stray"));
+
+        RaiseMetadataVersion(17);
+        await _leader.Stop();
+        await _leader.Start();
+        AssertReplicas(All);
+        Assert.Single(Directory.GetDirectories(_leader.Data, "*-stray"));
+    }
+
+    [Fact]
+    public async Task Replicas_stay_online_when_a_raised_metadata_version_starts_to_record_their_directories()
+    {
+        _metadataVersion = 14;
+        await CreateAsync("delete", minIsr: 2);
+        RaiseMetadataVersion(17);
+        _topic = "later";
+        CreateTopic("delete", minIsr: 2);
+        Polling.Until(() => Partition.Directories.All(id => !id.IsReserved));
+        Assert.Equal((3, 2), (Partition.Leader, Partition.Isr.Length));
+    }
+
+    [Fact]
     public async Task Complete_replica_rejoins_after_a_late_resignation()
     {
         await StartAsync(minIsr: 1);
@@ -587,16 +665,62 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         _controller.OpensController = true;
         _controller.Settings.AddRange(_settings);
         _nodes.Push(_controller);
+        if (_metadataVersion is { } level)
+        {
+            Format(level);
+        }
+
         await _controller.Start();
         (_follower, _leader) = (await JoinAsync(2), await JoinAsync(3));
         CreateTopic(policy, minIsr);
     }
 
-    private void CreateTopic(string policy, int minIsr)
+    private void Format(short metadataVersion)
+    {
+        var config = BrokerConfig.FromSettings(
+            KeyValuePair.Create("log.dirs", _controller.Data),
+            KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}")
+        );
+        StorageFormatter.Run(config, _controller.Data, $"{StorageFormatter.NewId()}", [StorageFormatter.CreateStandaloneVoter(config)]);
+        SnapshotWriter.WriteFile(
+            _controller.Disk,
+            _controller.Data,
+            "bootstrap.checkpoint",
+            SnapshotId.Bootstrap,
+            new SnapshotHead(1, 0, VoterSet.Empty),
+            [ImageRecords.CreateFeatureLevel(MetadataVersion.FeatureName, metadataVersion)]
+        );
+    }
+
+    // The controller receives a broker's reports in order.
+    private void AwaitDirectoryReports()
+    {
+        CreateTopic("delete", minIsr: 1, name: "last");
+        var (replicas, topicId) = (_leader.Running.Core.Broker!.Logs.Replicas, Image.Topics.Find("last")!.Id);
+        replicas.Post(() =>
+        {
+            replicas.Assignments.AddOffline(topicId, 0, assigned: default, DirectoryIds.Lost);
+            replicas.Assignments.Flush();
+        });
+        Polling.Until(() => Image.Topics.Find(topicId)!.Partitions[0].GetDirectory(3) == DirectoryIds.Lost);
+    }
+
+    private void RaiseMetadataVersion(short level)
+    {
+        using var client = _controller.Connect();
+        var request = new UpdateFeaturesRequest
+        {
+            TimeoutMs = 30_000,
+            FeatureUpdates = [new() { Feature = MetadataVersion.FeatureName, MaxVersionLevel = level }],
+        };
+        Assert.Equal(ErrorCode.None, client.Call<UpdateFeaturesResponse>(request, 2).ErrorCode);
+    }
+
+    private void CreateTopic(string policy, int minIsr, string? name = null)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = _topic,
+            Name = name ?? _topic,
             NumPartitions = -1,
             ReplicationFactor = -1,
             Assignments = [new() { BrokerIds = [3, 2] }],
