@@ -16,6 +16,9 @@ internal sealed class ColdBlockCache : ISegmentCache
     /// <summary>The maximum size of a block. A block never crosses a multiple of this size, which keeps disk reads aligned.</summary>
     public const int BlockBytes = ColdMemory.BlockBytes;
 
+    /// <summary>The number of blocks from which the cache reuses those that every consumer has passed.</summary>
+    public const int MinBlocks = 16;
+
     /// <summary>A block is freed after it has been unused for between one and two times this long.</summary>
     public const int IdleMs = 5000;
 
@@ -33,7 +36,7 @@ internal sealed class ColdBlockCache : ISegmentCache
     private bool _isExpiring;
     private bool _isClosed;
 
-    /// <param name="normalBlocks">The number of blocks at which reuse starts. At most half as many hold read-ahead.</param>
+    /// <param name="normalBlocks">The limit for blocks without a consumer close behind them. At most half as many hold read-ahead.</param>
     /// <param name="maxBlocks">The limit to which the cache grows instead of reusing a block that a consumer has yet to reach.</param>
     /// <param name="loop">Runs the timer that frees idle blocks.</param>
     /// <param name="clock">The broker's clock.</param>
@@ -191,20 +194,23 @@ internal sealed class ColdBlockCache : ISegmentCache
     // Evicting by age would leave nothing for a consumer that is more than the cache's size behind another, so it would never catch up.
     private ColdBlock? SelectVictim() => EvictableBlocks.MaxBy(block => (_cursors.GetDistance(block), -block.UsedUs));
 
+    // New memory costs more CPU time than memory that was just used, so a block that no consumer will reach is reused first.
+    private bool ShouldReuse(ColdBlock victim) =>
+        _cursors.GetDistance(victim) == int.MaxValue
+        || _blocks.Count == _maxBlocks
+        || (_blocks.Count >= _normalBlocks && !IsAwaited(victim));
+
     private ColdBlock? TryAdd(in SliceOrigin origin, int start, int maxEnd)
     {
-        if (_blocks.Count >= _normalBlocks)
+        var victim = _blocks.Count >= MinBlocks ? SelectVictim() : null;
+        if (victim is not null && ShouldReuse(victim))
+        {
+            Remove(victim);
+        }
+        else if (victim is null && _blocks.Count >= _normalBlocks)
         {
             // Responses alone do not make the cache grow, because a slow client would keep their blocks.
-            if (SelectVictim() is not { } victim)
-            {
-                return null;
-            }
-
-            if (_blocks.Count == _maxBlocks || !IsAwaited(victim))
-            {
-                Remove(victim);
-            }
+            return null;
         }
 
         var added = new ColdBlock(this, origin, start, (int)Math.Min(maxEnd, ((start / BlockBytes) + 1L) * BlockBytes));

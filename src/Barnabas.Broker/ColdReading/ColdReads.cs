@@ -34,8 +34,7 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
     /// <summary>Caching a read is pointless if the previous one was so long ago that its data would have been evicted.</summary>
     private const long RepeatWindowUs = MemoryDivisor * WindowSeconds * 1_000_000L;
 
-    private const int MinBlocks = 16,
-        MaxNormalBlocks = 128,
+    private const int MaxNormalBlocks = 128,
         MaxBlocks = 256,
         SharingMemoryDivisor = 5,
         ChunkBytes = 128 << 10;
@@ -103,7 +102,8 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
         return blocks;
     }
 
-    private static int CountBlocks(long bytes, int limit) => (int)Math.Clamp(bytes / ColdBlockCache.BlockBytes, MinBlocks, limit);
+    private static int CountBlocks(long bytes, int limit) =>
+        (int)Math.Clamp(bytes / ColdBlockCache.BlockBytes, ColdBlockCache.MinBlocks, limit);
 
     private static void ReadAhead(SegmentLease lease, List<ColdBlock> blocks)
     {

@@ -102,6 +102,19 @@ public sealed class ColdReadsTests : IDisposable
     }
 
     [Fact]
+    public void Cache_grows_to_its_normal_size_only_if_a_consumer_is_behind()
+    {
+        _reads = CreateReads(memoryBytes: 16L << 30);
+        var file = new ColdFile(bytes: 1000 * MiB);
+        Consume(file, 400, 600);
+        Assert.Equal(MinBlocks, _reads.Blocks.Count.Total);
+
+        Consume(file, 0, 1);
+        Consume(file, 600, 800);
+        Assert.Equal(128, _reads.Blocks.Count.Total);
+    }
+
+    [Fact]
     public void Cache_grows_to_a_fifth_of_the_memory_only_while_a_consumer_is_close_behind()
     {
         _reads = CreateReads(memoryBytes: 200 * MiB);
