@@ -13,8 +13,11 @@ public static class GcTrigger
     /// <summary>The bytes to allocate between collections.</summary>
     public const long BudgetBytes = 8 << 20;
 
-    /// <summary>The limit of <see cref="ChangedObjects"/> between collections of generation 1. Each adds 1 to 2 µs to the pause.</summary>
-    internal const int MaxChangedObjects = 20_000;
+    /// <summary>The limit of <see cref="ChangedObjects"/> between collections of generation 1. Each adds about 2 µs to the pause.</summary>
+    internal const int MaxChangedObjects = 10_000;
+
+    /// <summary>The size from which generation 1 is collected too. The runtime would wait for 20 MB, which takes long.</summary>
+    internal const long MaxGeneration1Bytes = 4 << 20;
 
     // A full collection of a smaller heap is short, and frees memory sooner if it blocks.
     private const long MinBackgroundHeapBytes = 64 << 20;
@@ -51,8 +54,10 @@ public static class GcTrigger
             ChangedObjects.Reset();
         }
 
+        var generation = hasManyChanges || GC.GetGCMemoryInfo().GenerationInfo[1].SizeAfterBytes >= MaxGeneration1Bytes ? 1 : 0;
+
         // The runtime may decide on a full collection instead, which a blocking call would keep out of the background.
-        GC.Collect(hasManyChanges ? 1 : 0, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
+        GC.Collect(generation, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
         var heapBytes = GC.GetTotalMemory(forceFullCollection: false);
         GCSettings.LatencyMode = heapBytes >= MinBackgroundHeapBytes ? GCLatencyMode.Interactive : GCLatencyMode.Batch;
         GcPauses.Sample();

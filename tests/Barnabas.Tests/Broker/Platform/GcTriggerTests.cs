@@ -62,6 +62,22 @@ public sealed class GcTriggerTests
     }
 
     [Fact]
+    public void Survivors_leave_generation_1_once_it_has_reached_its_limit()
+    {
+        GC.Collect();
+        GcTrigger.Start();
+        var survivors = Enumerable.Range(0, (int)GcTrigger.MaxGeneration1Bytes / 10_000 + 1).Select(_ => new byte[10_000]).ToList();
+        GC.Collect(0);
+        for (long allocated = 0; allocated <= GcTrigger.BudgetBytes; allocated += 100_000)
+        {
+            GC.KeepAlive(new byte[100_000]);
+        }
+
+        GcTrigger.CollectIfDue();
+        Assert.Equal(2, GC.GetGeneration(survivors[0]));
+    }
+
+    [Fact]
     public void Object_that_changes_repeatedly_counts_once()
     {
         var period = 0;
