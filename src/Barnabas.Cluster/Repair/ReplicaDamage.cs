@@ -54,8 +54,8 @@ public sealed record ReplicaDamage(Replica Replica, DamagedRange First, RepairSt
                 $"start all replicas, or copy the topic from its source again with '{CopyCommand}'; see {NoIntactCopySection}",
             RepairState.NoIntactCopy => $"follow {NoIntactCopySection}",
             RepairState.Denied => "grant the brokers' principal READ on the topic",
-            RepairState.AwaitsController or RepairState.OldMetadataVersion =>
-                "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
+            RepairState.OldMetadataVersion => "raise metadata.version to 3.7-IV2 or later, and restart this replica's broker",
+            RepairState.AwaitsController => "follow 'When a damaged replica cannot leave the ISR' in docs/reference/disk-recovery.md",
             RepairState.NoSpace when CopyCommand is not null || Replica.State.Config.Cleanup == CleanupPolicy.Compact =>
                 "free some disk space",
             RepairState.NoSpace => "free some disk space, or delete old records with 'barnabas topic trim'",

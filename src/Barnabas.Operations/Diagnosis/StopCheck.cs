@@ -20,11 +20,12 @@ internal static class StopCheck
         {
             foreach (var partition in topic.Partitions)
             {
-                var remaining = partition.Isr.Except(nodes).Count();
+                // A controller of Kafka admits offline replicas to the ISR, but does not elect them.
+                var remaining = partition.Isr.Except(nodes).Except(partition.Offline).Count();
 
                 // The effective minimum ISR never exceeds the replication factor.
                 var needed = Math.Min(getMinIsr(topic.Name), partition.Replicas.Count);
-                if (remaining < partition.Isr.Count && remaining < Math.Max(needed, 1))
+                if (partition.Isr.Any(nodes.Contains) && remaining < Math.Max(needed, 1))
                 {
                     yield return remaining == 0
                         ? $"{topic.Name}-{partition.Partition} would lose its last in-sync replica"

@@ -23,6 +23,12 @@ public static class BrokerDirectories
             return response;
         }
 
+        if (!stateMachine.Image.Features.MetadataVersion.HasDirectories)
+        {
+            response.ErrorCode = ErrorCode.UnsupportedVersion;
+            return response;
+        }
+
         foreach (var directory in request.Directories)
         {
             response.Directories.Add(

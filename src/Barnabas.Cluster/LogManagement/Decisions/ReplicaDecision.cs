@@ -64,6 +64,7 @@ public enum ReplicaReason
     Restored,
     Ambiguous,
     LacksCommittedRecords,
+    CatchingUp,
     StillOutdated,
     Usable,
     Closed,

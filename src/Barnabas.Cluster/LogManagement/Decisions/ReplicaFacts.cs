@@ -79,6 +79,19 @@ public enum LogEnd
     Lost,
 }
 
+/// <summary>How far a copy has followed a leader since the broker opened it.</summary>
+public enum CatchUp
+{
+    /// <summary>The copy has not caught up, and is not open or has no other broker as its leader.</summary>
+    NotFollowing,
+
+    /// <summary>Another broker leads, and the copy has not caught up.</summary>
+    Following,
+
+    /// <summary>The copy has no gap, and has reached a leader's high watermark.</summary>
+    Done,
+}
+
 /// <summary>What the log directories show about a log without a copy, until the broker prunes their checkpoints.</summary>
 public enum Absence
 {
@@ -124,8 +137,7 @@ public readonly record struct ReplicaFacts
     /// <summary>Whether the copy lacks a range of records before its end.</summary>
     public bool HasGap { get; init; }
 
-    /// <summary>Whether another broker leads, and the opened copy has a gap or has never reached a leader's high watermark.</summary>
-    public bool IsCatchingUp { get; init; }
+    public CatchUp CatchUp { get; init; }
 
     public Absence Absence { get; init; }
 

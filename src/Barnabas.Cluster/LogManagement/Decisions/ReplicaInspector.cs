@@ -66,7 +66,10 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         {
             Copies = Copies.Current,
             HasGap = hasGap,
-            IsCatchingUp = leaderId != PartitionImage.NoLeader && leaderId != nodeId && (hasGap || !replica.Following.HasCaughtUp),
+            CatchUp =
+                !hasGap && replica.Following.HasCaughtUp ? CatchUp.Done
+                : leaderId == PartitionImage.NoLeader || leaderId == nodeId ? CatchUp.NotFollowing
+                : CatchUp.Following,
         };
     }
 

@@ -57,15 +57,19 @@ public static class ReplicaRules
             ReplicaReport.Lost
         ),
         new(
+            ReplicaReason.CatchingUp,
+            "The copy was reported as outdated, and is catching up with another broker",
+            facts => facts is { HasCopy: true, Placement: Placement.ReportedOutdated, CatchUp: CatchUp.Following },
+            ReplicaAction.Open,
+            ReplicaReport.None
+        ),
+        new(
             ReplicaReason.StillOutdated,
-            "The copy was reported as outdated, and must be complete, is still catching up with a leader, or has a gap and is in the ELR",
-            // A controller of Kafka or of an earlier release leaves an outdated replica in the ELR.
+            "The copy was reported as outdated, has not caught up, and either must be complete, or has a gap and is in the ELR",
+            // A controller of Kafka admits an outdated replica to the ISR. Like one of an earlier release, it also leaves it in the ELR.
             facts =>
-                facts is { HasCopy: true, Placement: Placement.ReportedOutdated }
-                && facts
-                    is { MayLackRecords: false }
-                        or { IsCatchingUp: true }
-                        or { HasGap: true, Membership: Membership.ElrWithIsr or Membership.ElrWithoutIsr },
+                facts is { HasCopy: true, Placement: Placement.ReportedOutdated, CatchUp: CatchUp.NotFollowing }
+                && facts is { MayLackRecords: false } or { HasGap: true, Membership: Membership.ElrWithIsr or Membership.ElrWithoutIsr },
             ReplicaAction.Open,
             ReplicaReport.None
         ),

@@ -46,14 +46,20 @@ public sealed class LocalMoves
 
     /// <summary>
     /// Starts moving a replica to a directory. Returns LOG_DIR_NOT_FOUND for a path not in <c>log.dirs</c>, KAFKA_STORAGE_ERROR if the
-    /// directory or replica is offline, and INVALID_REPLICA_ASSIGNMENT for a cordoned directory. For an unknown partition, returns
-    /// UNKNOWN_TOPIC_OR_PARTITION and remembers the directory for its creation.
+    /// directory or replica is offline, INVALID_REPLICA_ASSIGNMENT for a cordoned directory, and UNSUPPORTED_VERSION if the metadata has
+    /// no directories. For an unknown partition, returns UNKNOWN_TOPIC_OR_PARTITION and remembers the directory for its creation.
     /// </summary>
     internal ErrorCode RequestMove(TopicPartition partition, string path)
     {
         if (_directories.Find(path) is not { } to)
         {
             return _directories.IsOffline(path) ? ErrorCode.KafkaStorageError : ErrorCode.LogDirNotFound;
+        }
+
+        // After a crash, only the metadata shows which of the two copies is current.
+        if (!_replicas.Image.Features.MetadataVersion.HasDirectories)
+        {
+            return ErrorCode.UnsupportedVersion;
         }
 
         var replica = _replicas.Table.Find(partition.Topic, partition.Partition);

@@ -46,6 +46,15 @@ public sealed class DamagedReplicaStopTests
         );
     }
 
+    [Fact]
+    public void Offline_member_of_the_ISR_is_no_copy()
+    {
+        var topic = CreateTopic("12");
+        topic = topic with { Partitions = [topic.Partitions[0] with { Offline = [2] }] };
+        Assert.Equal(["t-0 would lose its last in-sync replica"], StopCheck.CheckPartitions([1], [topic], _ => 1));
+        Assert.Empty(StopCheck.CheckPartitions([3], [topic], _ => 2));
+    }
+
     private static List<int> Parse(string digits) => [.. digits.Select(digit => digit - '0')];
 
     private static TopicInfo CreateTopic(string isr) =>

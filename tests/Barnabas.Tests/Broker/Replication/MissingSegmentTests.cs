@@ -480,6 +480,20 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Directory_changes_are_rejected_below_the_metadata_version_that_records_them()
+    {
+        _metadataVersion = 14;
+        await StartAsync();
+        var moved = new TaskCompletionSource<ErrorCode>();
+        _leader.Running.Core.Broker!.Logs.Replicas.Move(new("t", 0), _leader.Data, moved.SetResult);
+        Assert.Equal(ErrorCode.UnsupportedVersion, await moved.Task);
+
+        using var client = new WireClient(_port);
+        var request = new AssignReplicasToDirsRequest { BrokerId = 3, BrokerEpoch = Image.Brokers.Find(3)!.Epoch };
+        Assert.Equal(ErrorCode.UnsupportedVersion, client.Call<AssignReplicasToDirsResponse>(request, 0).ErrorCode);
+    }
+
+    [Fact]
     public async Task Complete_replica_rejoins_after_a_late_resignation()
     {
         await StartAsync(minIsr: 1);
@@ -518,10 +532,6 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         LimitSpace(() => 500);
         await StartBothAsync();
         Polling.Until(() => Partition.Leader == 2);
-
-        // The next change of the topic makes the broker report its directory again.
-        SetTopic("retention.ms", "-1");
-        Polling.Until(() => Partition.GetDirectory(3) != DirectoryIds.Outdated);
         await _follower.Stop();
         await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
         await admin.Replicas.ElectUncleanLeadersAsync([new("t", 0)]);

@@ -10,6 +10,23 @@ public sealed class ReplicaRulesTests
 {
     private static readonly ReplicaFacts[] Combinations = [.. Enumerate().Where(IsPossible)];
 
+    // The open copies that were reported as outdated, and have had another broker as their leader.
+    private static readonly ReplicaFacts[] Following =
+    [
+        .. from membership in Enum.GetValues<Membership>().Except([Membership.None])
+        from catchUp in (CatchUp[])[CatchUp.Following, CatchUp.Done]
+        from allowsUnclean in (bool[])[false, true]
+        select new ReplicaFacts
+        {
+            Membership = membership,
+            HasPeers = true,
+            AllowsUncleanElection = allowsUnclean,
+            Placement = Placement.ReportedOutdated,
+            Copies = Copies.Current,
+            CatchUp = catchUp,
+        },
+    ];
+
     [Fact]
     public void Replica_that_is_known_to_lack_committed_records_cannot_be_elected_cleanly() =>
         AssertAll(
@@ -119,7 +136,16 @@ public sealed class ReplicaRulesTests
 
     [Fact]
     public void Every_rule_decides_some_combination() =>
-        Assert.Equal(Enum.GetValues<ReplicaReason>(), Combinations.Select(facts => ReplicaRules.Decide(facts).Reason).Distinct().Order());
+        Assert.Equal(
+            Enum.GetValues<ReplicaReason>(),
+            Combinations.Concat(Following).Select(facts => ReplicaRules.Decide(facts).Reason).Distinct().Order()
+        );
+
+    [Fact]
+    public void Outdated_follower_reports_its_directory_exactly_when_it_has_caught_up() =>
+        Assert.All(Following, facts =>
+            Assert.Equal(facts.CatchUp == CatchUp.Done ? ReplicaReport.Directory : ReplicaReport.None, ReplicaRules.Decide(facts).Report)
+        );
 
     [Fact]
     public void Page_is_up_to_date()
