@@ -19,6 +19,7 @@ internal sealed class StartupDirectoryChecks
 
     private readonly NodeDependencies _dependencies;
     private readonly int _nodeId;
+    private readonly bool _isController;
     private readonly NodeDirectories _directories;
     private readonly QuorumDriver _driver;
     private readonly NodeFailure _failure;
@@ -39,6 +40,7 @@ internal sealed class StartupDirectoryChecks
     {
         _dependencies = dependencies;
         _nodeId = config.NodeId;
+        _isController = config.HasController;
         _directories = directories;
         _driver = driver;
         _failure = failure;
@@ -62,7 +64,13 @@ internal sealed class StartupDirectoryChecks
     public void Validate(Action done)
     {
         var image = _driver.Publisher.Image;
-        var error = PartitionOwnership.Check(_nodeId, _directories.Logs, _loadedImage, image);
+        var error = PartitionOwnership.Check(
+            _nodeId,
+            _directories.Logs,
+            _loadedImage,
+            image,
+            _isController && _restore?.HasOldMetadata == true
+        );
 
         // The loaded image can be large, and this object lives as long as the node.
         _loadedImage = MetadataImage.Empty;

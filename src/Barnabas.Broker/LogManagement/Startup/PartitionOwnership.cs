@@ -17,7 +17,14 @@ internal static class PartitionOwnership
     /// <param name="directories">The broker's log directories.</param>
     /// <param name="loaded">The metadata that the node had on disk.</param>
     /// <param name="current">The cluster's committed metadata.</param>
-    public static StartupException? Check(int nodeId, IReadOnlyList<LogDirectory> directories, MetadataImage loaded, MetadataImage current)
+    /// <param name="hasVotedWithOldMetadata">Whether the node may have elected a controller that lacks committed metadata.</param>
+    public static StartupException? Check(
+        int nodeId,
+        IReadOnlyList<LogDirectory> directories,
+        MetadataImage loaded,
+        MetadataImage current,
+        bool hasVotedWithOldMetadata
+    )
     {
         var unknown = new List<PartitionDirectory>();
         var hasKnown = false;
@@ -53,6 +60,7 @@ internal static class PartitionOwnership
         var reason =
             !hasKnown && !isRegistered ? "has never known this broker's directories"
             : cleanEpoch > (registration?.Epoch ?? current.EndOffset) ? "is older than this broker's last shutdown"
+            : hasVotedWithOldMetadata ? "may come from this controller's outdated metadata directory"
             : null;
         return reason is null
             ? null

@@ -74,12 +74,17 @@ internal sealed class RestoreDetector
             _knownTopics = IsRestored ? TopicsImage.Empty : loaded.Topics;
         }
 
+        HasOldMetadata =
+            _knownEpoch >= 0 && directories.Logs.Any(log => Math.Max(log.PreviousBrokerEpoch, ReadEpoch(log) ?? -1) > _knownEpoch);
         _incarnations.Add(incarnation);
         Store();
     }
 
     /// <summary>Whether the directories are an old copy.</summary>
     public bool IsRestored { get; private set; }
+
+    /// <summary>Whether the metadata directory is an old copy, and a log directory is not.</summary>
+    public bool HasOldMetadata { get; }
 
     /// <summary>
     /// Sets <see cref="IsRestored"/> if the cluster's metadata has a registration of this broker that the directories do not know. Call it
