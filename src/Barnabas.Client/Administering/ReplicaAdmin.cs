@@ -152,7 +152,18 @@ public sealed class ReplicaAdmin
         var failures = new AdminFailureCollector();
         foreach (var topic in reply.Results)
         {
-            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.TopicName, each.PartitionIndex)}", each.ErrorCode));
+            foreach (var each in topic.Partitions)
+            {
+                var item = $"{new TopicPartition(topic.TopicName, each.PartitionIndex)}";
+                if (each.ErrorCode == ErrorCode.UnsupportedVersion)
+                {
+                    failures.Add(item, new(each.ErrorCode, "a move between log directories needs metadata.version 3.7-IV2 or later"));
+                }
+                else
+                {
+                    failures.Check(item, each.ErrorCode);
+                }
+            }
         }
 
         failures.ThrowIfAny();

@@ -20,8 +20,7 @@ internal static class StopCheck
         {
             foreach (var partition in topic.Partitions)
             {
-                // A controller of Kafka admits offline replicas to the ISR, but does not elect them.
-                var remaining = partition.Isr.Except(nodes).Except(partition.Offline).Count();
+                var remaining = GetRemaining(partition, nodes).Count();
 
                 // The effective minimum ISR never exceeds the replication factor.
                 var needed = Math.Min(getMinIsr(topic.Name), partition.Replicas.Count);
@@ -67,8 +66,8 @@ internal static class StopCheck
                 var damaged = damage[(topic.Name, partition.Partition)].Intersect(partition.Replicas).Order().ToList();
                 var intact = partition.Replicas.Except(damaged).ToList();
                 var needed = Math.Max(1, Math.Min(getMinIsr(topic.Name), partition.Replicas.Count));
-                var remaining = partition.Isr.Intersect(intact).Except(nodes).Count();
-                var isReported = partition.Isr.Any(nodes.Contains) && partition.Isr.Except(nodes).Count() < needed;
+                var remaining = GetRemaining(partition, nodes).Intersect(intact).Count();
+                var isReported = partition.Isr.Any(nodes.Contains) && GetRemaining(partition, nodes).Count() < needed;
                 var losesCopy = intact.Exists(id => nodes.Contains(id) && (remaining == 0 || partition.Isr.Contains(id)));
                 if (damaged.Count > 0 && losesCopy && remaining < needed && !isReported)
                 {
@@ -146,4 +145,8 @@ internal static class StopCheck
             .ToHashSet();
         return reports.Where(report => needed.Contains(report.BrokerId));
     }
+
+    // A controller of Kafka admits offline replicas to the ISR, but does not elect them.
+    private static IEnumerable<int> GetRemaining(PartitionInfo partition, IEnumerable<int> stopped) =>
+        partition.Isr.Except(stopped).Except(partition.Offline);
 }

@@ -33,6 +33,31 @@ public sealed class OperatorScenarioTests
         AssertAllHold(world, [first, wiped]);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Voter_with_a_restored_metadata_directory_keeps_the_partitions_that_a_lagging_voter_lacks(bool isClean)
+    {
+        var world = Start(ClusterLayout.StaticQuorum, hasTwoDirectories: true);
+        var (first, restored, lagging) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
+        world.AddTopic("old");
+        restored.Stop(isClean: true);
+        var backup = restored.Copy()[0];
+        world.StartAll();
+        lagging.Stop(isClean: true);
+        world.AddTopic("new");
+        restored.Stop(isClean);
+        first.Stop(isClean: false);
+        restored.Replace(backup);
+        lagging.Start();
+        for (var round = 0; round < 2; round++)
+        {
+            restored.Start();
+            world.Require(() => restored.Node is null, "the restored node exits");
+            Assert.Contains("outdated metadata directory", restored.Exits[round], StringComparison.Ordinal);
+        }
+
+        AssertAllHold(world, [first, restored]);
+    }
+
     [Fact]
     public void First_start_completes_if_one_voter_was_formatted_and_the_others_restart()
     {

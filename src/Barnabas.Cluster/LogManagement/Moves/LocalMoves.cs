@@ -56,12 +56,6 @@ public sealed class LocalMoves
             return _directories.IsOffline(path) ? ErrorCode.KafkaStorageError : ErrorCode.LogDirNotFound;
         }
 
-        // After a crash, only the metadata shows which of the two copies is current.
-        if (!_replicas.Image.Features.MetadataVersion.HasDirectories)
-        {
-            return ErrorCode.UnsupportedVersion;
-        }
-
         var replica = _replicas.Table.Find(partition.Topic, partition.Partition);
         var isAtDestination = replica is not null && _directories.GetDirectory(replica) == to;
         if (!to.IsOnline || replica?.Failure is { Error: ErrorCode.KafkaStorageError } || IsOutdated(replica))
@@ -82,6 +76,12 @@ public sealed class LocalMoves
             }
 
             return ErrorCode.UnknownTopicOrPartition;
+        }
+
+        // After a crash, only the metadata shows which of the two copies is current.
+        if (!isAtDestination && !_replicas.Image.Features.MetadataVersion.HasDirectories)
+        {
+            return ErrorCode.UnsupportedVersion;
         }
 
         MoveTo(partition, to);

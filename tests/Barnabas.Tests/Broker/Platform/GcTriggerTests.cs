@@ -68,9 +68,9 @@ public sealed class GcTriggerTests
         GcTrigger.Start();
         var survivors = Enumerable.Range(0, (int)GcTrigger.MaxGeneration1Bytes / 10_000 + 1).Select(_ => new byte[10_000]).ToList();
         GC.Collect(0);
-        for (long allocated = 0; allocated <= GcTrigger.BudgetBytes; allocated += 100_000)
+        for (long allocated = 0; allocated <= GcTrigger.BudgetBytes; allocated += 10_000)
         {
-            GC.KeepAlive(new byte[100_000]);
+            GC.KeepAlive(new byte[10_000]);
         }
 
         GcTrigger.CollectIfDue();

@@ -484,9 +484,13 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     {
         _metadataVersion = 14;
         await StartAsync();
-        var moved = new TaskCompletionSource<ErrorCode>();
-        _leader.Running.Core.Broker!.Logs.Replicas.Move(new("t", 0), _leader.Data, moved.SetResult);
-        Assert.Equal(ErrorCode.UnsupportedVersion, await moved.Task);
+        await _leader.Stop();
+        _leader.SetDirectories("data", "other");
+        await _leader.Start();
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = Address });
+        await admin.Replicas.MoveToLogDirAsync(3, _leader.Data, [new("t", 0)]);
+        var error = await Assert.ThrowsAsync<AdminException>(() => admin.Replicas.MoveToLogDirAsync(3, _leader.At("other"), [new("t", 0)]));
+        Assert.Contains("needs metadata.version 3.7-IV2", error.Message, StringComparison.Ordinal);
 
         using var client = new WireClient(_port);
         var request = new AssignReplicasToDirsRequest { BrokerId = 3, BrokerEpoch = Image.Brokers.Find(3)!.Epoch };
