@@ -8,16 +8,17 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.MessageUtil;
 
 /**
  * Checks encoded messages against Kafka's generated classes. Each line of standard input is a JSON object with the fields schema,
- * version, hex and json. The exit code is 1 if any message differs. Kafka's JSON form omits the contents of records fields and
- * Barnabas's private tagged field, so only their bytes are compared.
+ * version, hex and json, and optionally private, which names Barnabas's own tagged fields. The exit code is 1 if any message differs.
+ * Kafka's JSON form omits those fields and the contents of records fields, so only their bytes are compared.
  */
 public class MessageOracle {
     private static final ObjectMapper MAPPER = new ObjectMapper();
@@ -53,8 +54,10 @@ public class MessageOracle {
             Message decoded = decode(schema, version, HexFormat.of().parseHex(hex));
             String again = encode(decoded, version);
             if (!again.equals(hex)) return "decoded and encoded again: " + again + " for " + hex;
-            JsonNode json = withoutOpaqueFields(line.get("json").deepCopy());
-            JsonNode theirs = withoutOpaqueFields(toJson(decoded, version));
+            List<String> opaque = new ArrayList<>(List.of("records", "unalignedRecords"));
+            line.path("private").forEach(name -> opaque.add(name.asText()));
+            JsonNode json = withoutFields(line.get("json").deepCopy(), opaque);
+            JsonNode theirs = withoutFields(toJson(decoded, version), opaque);
             if (!theirs.equals(json)) return "JSON " + theirs + " for " + json;
             if (json.equals(line.get("json")) && !encode(fromJson(schema, version, json), version).equals(hex)) {
                 return "encoded from JSON: " + encode(fromJson(schema, version, json), version) + " for " + hex;
@@ -65,11 +68,11 @@ public class MessageOracle {
         }
     }
 
-    private static JsonNode withoutOpaqueFields(JsonNode node) {
+    private static JsonNode withoutFields(JsonNode node, List<String> names) {
         if (node instanceof ObjectNode object) {
-            object.remove(Arrays.asList("records", "unalignedRecords", "logEnds"));
+            object.remove(names);
         }
-        node.forEach(MessageOracle::withoutOpaqueFields);
+        node.forEach(child -> withoutFields(child, names));
         return node;
     }
 

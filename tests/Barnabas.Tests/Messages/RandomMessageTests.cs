@@ -3,6 +3,7 @@ using System.Text.Json;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;
+using Barnabas.Messages.Schemas;
 using Barnabas.Messages.Views;
 using Barnabas.Messages.Wire;
 using Barnabas.Shared;
@@ -12,7 +13,8 @@ namespace Barnabas.Tests.Messages;
 /// <summary>Checks random messages of every version for agreement among Barnabas's codecs, and with Kafka's own classes.</summary>
 public sealed class RandomMessageTests
 {
-    private const int PerVersion = 100;
+    private const int PerVersion = 100,
+        FirstPrivateTag = 32_000;
 
     [Fact]
     public void Objects_walk_and_JSON_agree_on_random_messages()
@@ -69,10 +71,11 @@ public sealed class RandomMessageTests
         var generator = new RandomMessage(new Random(TestSeed.Value));
         foreach (var (name, version) in EveryVersion())
         {
+            var privateFields = string.Join(',', ListPrivateFields(MessageTable.Find(name)!.Body).Select(field => $"\"{field}\""));
             for (var i = 0; i < PerVersion; i++, lines++)
             {
                 var bytes = Generate(name, version, generator, out _);
-                checker.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},""");
+                checker.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},"private":[{{privateFields}}],""");
                 checker.StandardInput.WriteLine($"\"hex\":\"{Convert.ToHexStringLower(bytes)}\",\"json\":{Json(name, version, bytes)}}}");
             }
         }
@@ -92,6 +95,13 @@ public sealed class RandomMessageTests
         let versions = MessageTable.Find(name)!.Versions
         from version in Enumerable.Range(versions.Lowest, versions.Highest - versions.Lowest + 1)
         select (name, (short)version);
+
+    private static IEnumerable<string> ListPrivateFields(StructSchema schema) =>
+        schema.Fields.SelectMany(field =>
+            field.Tag >= FirstPrivateTag ? [field.Name]
+            : field.Struct is { } nested ? ListPrivateFields(nested)
+            : []
+        );
 
     /// <summary>Generates a random message, and normalizes it by decoding and encoding it.</summary>
     private static byte[] Generate(string name, short version, RandomMessage generator, out string title)
