@@ -57,11 +57,13 @@ internal static class PartitionOwnership
         var registration = current.Brokers.Find(nodeId);
         var isRegistered =
             registration is { Directories: var ids } && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
-        var reason =
-            !hasKnown && !isRegistered ? "has never known this broker's directories"
-            : cleanEpoch > (registration?.Epoch ?? current.EndOffset) ? "is older than this broker's last shutdown"
-            : hasVotedWithOldMetadata ? "may come from this controller's outdated metadata directory"
-            : null;
+        var reason = (hasKnown || isRegistered) switch
+        {
+            false => "has never known this broker's directories",
+            _ when cleanEpoch > (registration?.Epoch ?? current.EndOffset) => "is older than this broker's last shutdown",
+            _ when hasVotedWithOldMetadata => "may come from this controller's outdated metadata directory",
+            _ => null,
+        };
         return reason is null
             ? null
             : new StartupException(
