@@ -25,6 +25,7 @@ internal static class HostShutdown
     [DynamicDependency(ShutdownTimeout, HostOptions, "Microsoft.Extensions.Hosting")]
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The dynamic dependency keeps the property.")]
     [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = "The host itself creates these options.")]
+    [UnconditionalSuppressMessage("Trimming", "IL2076", Justification = "The AOT compiler reports IL2071 under this ID.")]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "The host itself uses this instantiation.")]
     private static TimeSpan? FindTimeout(IServiceCollection registrations, IServiceProvider services) =>
         registrations.SelectMany(service => service.ServiceType.GenericTypeArguments).FirstOrDefault(type => type.FullName == HostOptions)
