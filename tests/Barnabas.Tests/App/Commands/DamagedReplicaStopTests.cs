@@ -17,21 +17,7 @@ public sealed class DamagedReplicaStopTests
     [InlineData("12", "2", 1, 2, null)] // The check of the ISR reports this one.
     public void Damaged_replica_is_no_copy_unless_all_are_damaged(string isr, string damaged, int node, int minIsr, string? expected)
     {
-        var reports = Parse(damaged)
-            .Select(id => new ConditionReport(id, ReportStatus.Listed)
-            {
-                Conditions =
-                [
-                    new()
-                    {
-                        Kind = (sbyte)ConditionKind.ReplicaDamaged,
-                        Topic = "t",
-                        Partition = 0,
-                        EndedMs = -1,
-                    },
-                ],
-            });
-        var problems = StopCheck.CheckDamage([node], [CreateTopic(isr)], _ => minIsr, [.. reports]).ToList();
+        var problems = StopCheck.CheckDamage([node], [CreateTopic(isr)], _ => minIsr, ReportDamage(damaged)).ToList();
         Assert.Equal(expected is null ? 0 : 1, problems.Count);
         Assert.All(problems, problem => Assert.StartsWith($"t-0 would have {expected} intact in-sync replicas", problem));
     }
@@ -54,6 +40,30 @@ public sealed class DamagedReplicaStopTests
         Assert.Equal(["t-0 would lose its last in-sync replica"], StopCheck.CheckPartitions([1], [topic], _ => 1));
         Assert.Empty(StopCheck.CheckPartitions([3], [topic], _ => 2));
     }
+
+    [Fact]
+    public void Offline_member_of_the_ISR_is_no_intact_copy()
+    {
+        var topic = CreateTopic("123");
+        topic = topic with { Partitions = [topic.Partitions[0] with { Offline = [2] }] };
+        Assert.Single(StopCheck.CheckDamage([1], [topic], _ => 1, ReportDamage("3")));
+    }
+
+    private static List<ConditionReport> ReportDamage(string brokers) =>
+        Parse(brokers)
+            .ConvertAll(id => new ConditionReport(id, ReportStatus.Listed)
+            {
+                Conditions =
+                [
+                    new()
+                    {
+                        Kind = (sbyte)ConditionKind.ReplicaDamaged,
+                        Topic = "t",
+                        Partition = 0,
+                        EndedMs = -1,
+                    },
+                ],
+            });
 
     private static List<int> Parse(string digits) => [.. digits.Select(digit => digit - '0')];
 
