@@ -216,8 +216,9 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             await _node.Start();
             Assert.Equal(values, Read("t"));
 
-            // A move that resumes automatically briefly has both directories.
-            Polling.Until(() => ListPartitions("a").Concat(ListPartitions("b")).Count(entry => entry == "t-0") == 1);
+            // The interrupted move resumes automatically. It must end first, or this round would count only its remaining calls.
+            Polling.Until(() => ListPartitions("a").Concat(ListPartitions("b")).Count(IsCurrentOrFuture) == 1);
+            Assert.Equal(values, Read("t"));
             var (_, to) = GetSourceAndTarget();
             var calls = 0;
             var hasEnded = false;
@@ -247,6 +248,8 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         Assert.True(stops > 10, $"{stops} stops");
         await _node.Start();
         Assert.Equal(values, Read("t"));
+
+        static bool IsCurrentOrFuture(string entry) => entry == "t-0" || entry.EndsWith("-future", StringComparison.Ordinal);
     }
 
     [Fact]
