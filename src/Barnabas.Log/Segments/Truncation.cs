@@ -54,6 +54,17 @@ internal static class Truncation
         disk.SyncDirectory(segment.Directory);
         FaultPoint.Here("truncate.before-cut");
         segment.Lease.ForgetWrites();
+
+        // If the process crashes before a sync, a later power failure can still undo that truncation. The first step therefore leaves a
+        // torn tail of one byte, which recovery truncates and syncs, and the second step removes no record.
+        if (segment.Data.Length > position + 1)
+        {
+            segment.Data.Truncate(position + 1);
+            segment.TruncatedTo = (position, logEnd);
+            FaultPoint.Here("truncate.before-torn-sync");
+            segment.Data.Sync();
+        }
+
         segment.Data.Truncate(position);
         segment.TruncatedTo = (position, logEnd);
         FaultPoint.Here("truncate.before-sync");
