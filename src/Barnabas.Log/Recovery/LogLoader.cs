@@ -203,8 +203,12 @@ internal sealed class LogLoader(LogOpenRequest request)
         var producers = LoadProducers(segments, snapshots, lostSnapshots);
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
-        var highWatermark = Math.Clamp(request.HighWatermark, Math.Max(logStart, segments[0].BaseOffset), _logEnd);
-        var holeOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset ?? FindDoubtfulGap();
+
+        // A follower truncates its log at a doubtful gap, which has no records, so the high watermark must not be inside it.
+        var gapOffset = FindDoubtfulGap();
+        var committedEnd = Math.Min(request.HighWatermark, gapOffset ?? long.MaxValue);
+        var highWatermark = Math.Clamp(committedEnd, Math.Max(logStart, segments[0].BaseOffset), _logEnd);
+        var holeOffset = _lost.Find(lost => lost.NextOffset > logStart && lost.FirstOffset < _logEnd)?.FirstOffset ?? gapOffset;
         var log = new PartitionLog(
             new LoadedLog
             {

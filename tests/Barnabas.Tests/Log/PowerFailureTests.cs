@@ -153,6 +153,17 @@ public sealed class PowerFailureTests : IDisposable
     }
 
     [Fact]
+    public void High_watermark_is_not_inside_an_unconfirmed_gap()
+    {
+        _fixture.IsReplicated = true;
+        _fixture.Open();
+        _fixture.AppendVerbatim(LogFixture.Batch(2, new() { BaseOffset = 30, PartitionLeaderEpoch = 0 }));
+        _fixture.Log.Abandon();
+        var log = _fixture.Open(highWatermark: 25).Log;
+        Assert.Equal((22L, 22L), (log.HoleOffset, log.View.HighWatermark));
+    }
+
+    [Fact]
     public void Hole_in_the_metadata_log_is_reported_as_corruption()
     {
         _fixture.ClosesHoles = false;
