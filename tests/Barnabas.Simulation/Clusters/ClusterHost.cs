@@ -290,6 +290,7 @@ internal sealed class ClusterHost
                     KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
                     KeyValuePair.Create("offsets.topic.num.partitions", "1"),
                     KeyValuePair.Create("offsets.topic.replication.factor", "3"),
+                    KeyValuePair.Create("transaction.max.timeout.ms", $"{ClusterProducer.TimeoutMs}"),
                     KeyValuePair.Create("transaction.state.log.num.partitions", "2"),
                     KeyValuePair.Create("transaction.state.log.replication.factor", "3"),
                     KeyValuePair.Create("transaction.state.log.min.isr", "2"),

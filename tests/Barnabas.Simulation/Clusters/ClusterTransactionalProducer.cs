@@ -14,8 +14,6 @@ namespace Barnabas.Simulation.Clusters;
 internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, string id, PeerConnectionPool shared, Randomness random)
     : ClusterCommitter(world, new CommittedOffsets(id), shared, random)
 {
-    // The timeout is longer than a run, so the coordinator never aborts a transaction.
-    private const int TimeoutMs = 600_000;
     private readonly List<bool> _outcomes = [];
     private int _coordinator;
     private long _producerId = -1;
@@ -87,7 +85,7 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
             TransactionalId = Id,
             ProducerId = -1,
             ProducerEpoch = -1,
-            TransactionTimeoutMs = TimeoutMs,
+            TransactionTimeoutMs = ClusterProducer.TimeoutMs,
         };
         Send<InitProducerIdResponse>(_coordinator, request, reply =>
         {

@@ -68,7 +68,6 @@ internal sealed record FeaturePlan
             ["log.cleaner.min.cleanable.ratio"] = Pick("0.01", "0.5"),
             ["log.message.timestamp.after.max.ms"] = ForeverMs,
             ["producer.id.expiration.ms"] = ForeverMs,
-            ["transaction.max.timeout.ms"] = $"{ClusterProducer.TimeoutMs}",
             ["default.replication.factor"] = "3",
         };
         Features |= !Has(Feature.Compaction) && random.Chance(0.7) ? Feature.Tiering : Feature.None;

@@ -50,7 +50,6 @@ internal sealed class ScheduleWorld
                 ["barnabas.schedule.trim.delay.ms"] = "0",
                 ["barnabas.schedule.memory.bytes"] = $"{EntryBytes * (seed % 3) switch { 0 => 48, 1 => 96, _ => 100_000 }}",
                 ["log.retention.check.interval.ms"] = "200",
-                ["transaction.max.timeout.ms"] = Format(ClusterProducer.TimeoutMs),
             }
         )
         {

@@ -4,6 +4,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Tiering;
 using Barnabas.Cluster.Tiering.Objects;
 using Barnabas.Cluster.Tiering.Segments;
+using Barnabas.Log;
 using Barnabas.Log.Tiering;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
@@ -39,7 +40,11 @@ internal sealed class TierLedger(WholeClusterWorld cluster, ClusterLedger logs)
                 && segments.All.All(catalog.Lists)
                 && segments.All.All(segment =>
                     segment.EndOffset > view.LogStartOffset
-                    && (segment.State == RemoteSegmentState.CopyFinished || segment.EndOffset > view.ActiveSegmentOffset)
+                    && (
+                        segment.State == RemoteSegmentState.CopyFinished
+                        || segment.EndOffset > view.ActiveSegmentOffset
+                        || MayBeLastCopy(segment, tiered, view)
+                    )
                 )
             );
 
@@ -84,6 +89,14 @@ internal sealed class TierLedger(WholeClusterWorld cluster, ClusterLedger logs)
             VerifyCoverage(removed.Ledger);
         }
     }
+
+    // After a corrupt read, a leader distrusts a copy. It cannot replace the part before its local log, so it keeps any attempt there.
+    private static bool MayBeLastCopy(RemoteSegment attempt, TieredReplica tiered, LogView view) =>
+        tiered.Segments!.All.Any(copy =>
+            tiered.Damaged.Contains(copy.Id)
+            && Math.Max(copy.StartOffset, attempt.StartOffset)
+                < Math.Min(Math.Min(copy.EndOffset, attempt.EndOffset), view.LocalLogStartOffset)
+        );
 
     private void Add(string name, byte[] log, JsonNode metadata)
     {
