@@ -33,8 +33,8 @@ public sealed class OperatorScenarioTests
         AssertAllHold(world, [first, wiped]);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Voter_with_a_restored_metadata_directory_keeps_the_partitions_that_a_lagging_voter_lacks(bool isClean)
+    [Theory, InlineData(false, false), InlineData(true, false), InlineData(true, true)]
+    public void Voter_with_a_restored_metadata_directory_keeps_the_partitions_that_a_lagging_voter_lacks(bool isClean, bool registersAgain)
     {
         var world = Start(ClusterLayout.StaticQuorum, hasTwoDirectories: true);
         var (first, restored, lagging) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
@@ -43,6 +43,13 @@ public sealed class OperatorScenarioTests
         var backup = restored.Copy()[0];
         world.StartAll();
         lagging.Stop(isClean: true);
+        if (registersAgain)
+        {
+            restored.Stop(isClean: true);
+            restored.Start();
+            world.Require(() => restored.IsOpen, "the node registers again");
+        }
+
         world.AddTopic("new");
         restored.Stop(isClean);
         first.Stop(isClean: false);

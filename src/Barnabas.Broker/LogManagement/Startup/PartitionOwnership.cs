@@ -59,9 +59,10 @@ internal static class PartitionOwnership
             registration is { Directories: var ids } && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
         var reason = (hasKnown || isRegistered) switch
         {
+            // The manual's recovery from this node is safe only if this reason does not apply.
+            _ when hasVotedWithOldMetadata => "may come from this controller's outdated metadata directory",
             false => "has never known this broker's directories",
             _ when cleanEpoch > (registration?.Epoch ?? current.EndOffset) => "is older than this broker's last shutdown",
-            _ when hasVotedWithOldMetadata => "may come from this controller's outdated metadata directory",
             _ => null,
         };
         return reason is null
