@@ -104,7 +104,7 @@ internal static class StopCheck
         var lagging = topics.Select(topic =>
             topic with
             {
-                Partitions = [.. topic.Partitions.Where(each => each.Replicas.Except(each.Isr).Except(nodes).Any())],
+                Partitions = [.. topic.Partitions.Where(each => each.Replicas.Except(GetRemaining(each, nodes)).Except(nodes).Any())],
             }
         );
         return CheckPartitions(nodes, lagging, getMinIsr).Any()

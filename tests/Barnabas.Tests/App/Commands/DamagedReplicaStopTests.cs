@@ -42,6 +42,14 @@ public sealed class DamagedReplicaStopTests
     }
 
     [Fact]
+    public void Offline_member_of_the_ISR_is_worth_waiting_for()
+    {
+        var topic = CreateTopic("123");
+        topic = topic with { Partitions = [topic.Partitions[0] with { Offline = [2] }] };
+        Assert.True(StopCheck.CanImprove([1], [topic], _ => 2, new QuorumInfo(4, 1, 0, [], [])));
+    }
+
+    [Fact]
     public void Offline_member_of_the_ISR_is_no_intact_copy()
     {
         var topic = CreateTopic("123");
