@@ -240,7 +240,10 @@ internal sealed class ReplicaOpener
 
         directory.PartitionCount++;
         var planned = new PlannedLog(directory, new NewLog(name, topicId, _replicas.GetConfig(topic.Name)));
-        return _isStartup && directory.Id == assigned && TryRestoreStray(planned) ? null : planned;
+
+        // A stray has no checkpoint entry, so an entry belongs to a later log. The stray may have records that compaction has since deleted.
+        var isStrayOutdated = facts.CanCatchUp && directory.Files.HighWatermarks.WasPruned(name);
+        return _isStartup && directory.Id == assigned && !isStrayOutdated && TryRestoreStray(planned) ? null : planned;
     }
 
     // An earlier startup may have marked the partition as stray because it started with outdated metadata. Returns false if it did not.

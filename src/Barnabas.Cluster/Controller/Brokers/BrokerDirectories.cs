@@ -83,6 +83,9 @@ public static class BrokerDirectories
         }
 
         var moved = partition with { Directories = partition.Directories.SetItem(replicaIndex, directory) };
+
+        // An outdated follower may discard its log. A new leader epoch fences the fetches that it has sent from that log.
+        var fencesFetches = directory == DirectoryIds.Outdated && partition.Leader >= 0 && partition.Leader != broker.Id;
         decision.Add(
             new MetadataRecord(
                 PartitionChangeRecord.RecordType,
@@ -91,6 +94,7 @@ public static class BrokerDirectories
                 {
                     TopicId = topicId,
                     PartitionId = index,
+                    Leader = fencesFetches ? partition.Leader : PartitionImage.LeaderUnchanged,
                     Directories = [.. moved.Directories],
                 }
             )

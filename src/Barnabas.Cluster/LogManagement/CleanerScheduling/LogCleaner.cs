@@ -128,7 +128,9 @@ public sealed class LogCleaner
         if (result == CleaningResult.Impossible)
         {
             _uncleanable.Add(replica);
-            _dependencies.Report($"compaction of {replica.Partition} is disabled until the broker restarts: {reason}");
+            _dependencies.Report(
+                $"compaction of {replica.Partition} is disabled until the broker restarts or copies the log again: {reason}"
+            );
         }
         else
         {

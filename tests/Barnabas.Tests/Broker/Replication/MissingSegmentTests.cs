@@ -450,6 +450,45 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Late_fetch_of_a_discarded_log_is_fenced()
+    {
+        await StartAsync("compact", minIsr: 1);
+        var late = PartitionServer.Fetch(0, (0, 9));
+        late.ReplicaState = new() { ReplicaId = 2, ReplicaEpoch = Image.Brokers.Find(2)!.Epoch };
+        late.Topics[0].TopicId = Image.Topics.Find("t")!.Id;
+        late.Topics[0].Partitions[0].CurrentLeaderEpoch = Partition.LeaderEpoch;
+        using var client = _leader.Connect();
+        Assert.Equal(ErrorCode.None, client.Call<FetchResponse>(late, 16).Responses[0].Partitions[0].ErrorCode);
+        using (var file = File.Open(GetFiles(_follower, $"{2:D20}.log").Single(), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            file.Position = 100;
+            file.WriteByte(0xFF);
+        }
+
+        _follower.Replicas.Find("t", 0)!.Suspect(2);
+        Polling.Until(() => Directory.GetDirectories(_follower.Data, "*-stray").Length == 1);
+        AssertReplicas(All);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, client.Call<FetchResponse>(late, 16).Responses[0].Partitions[0].ErrorCode);
+    }
+
+    /// <summary>The discarded log may have keys whose tombstones the other replicas have removed since.</summary>
+    [Fact]
+    public async Task Discarded_log_is_not_restored_in_place_of_its_removed_copy()
+    {
+        await StartAsync("compact", minIsr: 1);
+        await _follower.Stop();
+        Damage(_follower, 4);
+        await _follower.Start();
+        AssertReplicas(All);
+        await _follower.Stop();
+        var stray = Assert.Single(Directory.GetDirectories(_follower.Data, "*-stray"));
+        Directory.Delete(_follower.At("data/t-0"), recursive: true);
+        await _follower.Start();
+        AssertReplicas(All);
+        Assert.Equal([stray], Directory.GetDirectories(_follower.Data, "*-stray"));
+    }
+
+    [Fact]
     public async Task Log_is_copied_only_once_the_metadata_version_has_directories()
     {
         _metadataVersion = 14;
