@@ -416,19 +416,27 @@ public sealed class LocalReplicas
                 // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
                 replica.Fail(reason);
                 replica.Log.Abandon();
-                DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
+                var directory = _dependencies.Directories.GetDirectory(replica);
+                DisposeOf(replica.Log, replica.Shard, directory, !keepsFiles, round, isReplaced: reason == Incomplete);
             })
         );
     }
 
     /// <summary>Renames the directory of an abandoned log, then releases its name and ends one part of the round. Thread-safe.</summary>
-    internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
+    internal void DisposeOf(
+        PartitionLog log,
+        PartitionShard shard,
+        ReplicaDirectory directory,
+        bool isDeleted,
+        ChangeRound round,
+        bool isReplaced = false
+    ) =>
         // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
         shard.AfterLogRemoved(log, () => Post(() =>
             {
                 directory.PartitionCount--;
                 long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
-                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
+                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs) { IsReplaced = isReplaced };
 
                 // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
                 // offline.
@@ -447,12 +455,13 @@ public sealed class LocalReplicas
         _configs.TryGetValue(topic, out var config) ? config : _configs[topic] = _dependencies.GetConfig(_image, topic);
 
     /// <summary>Creates and publishes the replica of a log, for a partition that is assigned to this node.</summary>
-    internal Replica Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, long highWatermark, Replica? replaced = null)
+    internal Replica Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, Replica? replaced = null)
     {
         var index = log.Partition.Partition;
         var partition = _image.Topics.Find(topicId)!.Partitions[index];
         var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
         var shard = directory.Shards.GetShard(topicId, index);
+        var highWatermark = (replaced?.View ?? log.View).HighWatermark;
         var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);
         IncompleteReplica.Watch(replica, this, _dependencies);
         Table.Add(replica);

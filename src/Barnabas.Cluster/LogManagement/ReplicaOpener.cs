@@ -157,7 +157,7 @@ internal sealed class ReplicaOpener
         var facts = Inspect(topic, index, copies);
         var decision = ReplicaRules.Decide(facts);
         List<FoundLog> kept = decision.Action == ReplicaAction.CloseAll ? logs : [logs[_inspector.Choose(topic.Partitions[index], copies)]];
-        logs.FindAll(log => !kept.Contains(log)).ForEach(_disposal.MarkStray);
+        logs.FindAll(log => !kept.Contains(log)).ForEach(_disposal.MarkReplaced);
         if (decision.Action != ReplicaAction.Open)
         {
             kept.ForEach(_found.Close);
@@ -167,7 +167,7 @@ internal sealed class ReplicaOpener
 
         var (_, log, directory) = kept[0];
         directory.PartitionCount++;
-        _replicas.Open(topic.Id, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
+        _replicas.Open(topic.Id, log, directory);
         _disposal.Keep(directory, log);
     }
 
@@ -240,10 +240,7 @@ internal sealed class ReplicaOpener
 
         directory.PartitionCount++;
         var planned = new PlannedLog(directory, new NewLog(name, topicId, _replicas.GetConfig(topic.Name)));
-
-        // A stray has no checkpoint entry, so an entry belongs to a later log. The stray may have records that compaction has since deleted.
-        var isStrayOutdated = facts.CanCatchUp && directory.Files.HighWatermarks.WasPruned(name);
-        return _isStartup && directory.Id == assigned && !isStrayOutdated && TryRestoreStray(planned) ? null : planned;
+        return _isStartup && directory.Id == assigned && TryRestoreStray(planned) ? null : planned;
     }
 
     // An earlier startup may have marked the partition as stray because it started with outdated metadata. Returns false if it did not.
@@ -258,7 +255,7 @@ internal sealed class ReplicaOpener
             }
 
             _dependencies.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
-            _replicas.Open(topicId, restored.Log, directory, highWatermark: 0);
+            _replicas.Open(topicId, restored.Log, directory);
             _disposal.Keep(directory, restored.Log);
         }
         catch (IOException e)
@@ -289,7 +286,7 @@ internal sealed class ReplicaOpener
                 continue;
             }
 
-            _replicas.Open(topicId, log, directory, highWatermark: 0);
+            _replicas.Open(topicId, log, directory);
             _busy.Release(name);
         }
     }

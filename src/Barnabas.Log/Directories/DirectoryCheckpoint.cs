@@ -10,7 +10,6 @@ public sealed class DirectoryCheckpoint
 {
     private readonly IDisk _disk;
     private readonly Dictionary<TopicPartition, long> _loaded;
-    private readonly HashSet<TopicPartition> _pruned = [];
 
     /// <summary>Reads the file. A malformed file counts as empty, unless it has the log start offsets.</summary>
     internal DirectoryCheckpoint(IDisk disk, string path)
@@ -50,9 +49,6 @@ public sealed class DirectoryCheckpoint
     /// <summary>Returns the partition's offset as of startup, or null.</summary>
     public long? FindLoaded(TopicPartition partition) => _loaded.TryGetValue(partition, out var offset) ? offset : null;
 
-    /// <summary>Returns whether <see cref="Prune"/> has removed an entry of the partition.</summary>
-    public bool WasPruned(TopicPartition partition) => _pruned.Contains(partition);
-
     /// <summary>Replaces the file. Blocks.</summary>
     public void Write(IEnumerable<PartitionOffset> offsets) => OffsetCheckpoint.Write(_disk, Path, offsets);
 
@@ -63,7 +59,6 @@ public sealed class DirectoryCheckpoint
         if (stale.Count > 0)
         {
             stale.ForEach(partition => _loaded.Remove(partition));
-            _pruned.UnionWith(stale);
             Write(_loaded.Select(offset => new PartitionOffset(offset.Key, offset.Value)));
         }
     }

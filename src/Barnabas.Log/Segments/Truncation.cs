@@ -57,7 +57,7 @@ internal static class Truncation
 
         // If the process crashes before a sync, a later power failure can still undo that truncation. The first step therefore leaves a
         // torn tail of one byte, which recovery truncates and syncs, and the second step removes no record.
-        if (segment.Data.Length > position + 1)
+        if (segment.Data.Length > position)
         {
             segment.Data.Truncate(position + 1);
             segment.TruncatedTo = (position, logEnd);

@@ -250,7 +250,7 @@ public sealed class LocalMoves
         }
 
         old.Log.Abandon();
-        var successor = _replicas.Open(old.TopicId, log, move.To, old.View.HighWatermark, old);
+        var successor = _replicas.Open(old.TopicId, log, move.To, old);
         _replicas.Assignments.Flush();
         _disposal.Keep(move.To, log);
         return successor;

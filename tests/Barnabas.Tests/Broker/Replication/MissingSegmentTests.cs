@@ -450,6 +450,26 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Stale_checkpoint_does_not_commit_a_batch_with_a_doubtful_base_offset()
+    {
+        await StartAsync("compact", minIsr: 1);
+        await StopBothAsync();
+        using (var file = File.OpenWrite(GetFiles(_follower, $"{8:D20}.log").Single()))
+        {
+            file.Position = 7;
+            file.WriteByte(30);
+        }
+
+        SimulateCrash(_follower);
+        File.WriteAllText(_follower.At("data/replication-offset-checkpoint"), "0\n1\nt 0 25\n");
+        await _follower.Start();
+        Polling.Until(() => _follower.Replicas.Find("t", 0) is not null);
+        Assert.Equal(8, _follower.Replicas.Find("t", 0)!.View.HighWatermark);
+        await _leader.Start();
+        AssertReplicas(All);
+    }
+
+    [Fact]
     public async Task Late_fetch_of_a_discarded_log_is_fenced()
     {
         await StartAsync("compact", minIsr: 1);
@@ -472,8 +492,8 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     /// <summary>The discarded log may have keys whose tombstones the other replicas have removed since.</summary>
-    [Fact]
-    public async Task Discarded_log_is_not_restored_in_place_of_its_removed_copy()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Discarded_log_is_not_restored_in_place_of_its_removed_copy(bool losesCheckpoints)
     {
         await StartAsync("compact", minIsr: 1);
         await _follower.Stop();
@@ -483,6 +503,11 @@ public sealed class MissingSegmentTests : IAsyncDisposable
         await _follower.Stop();
         var stray = Assert.Single(Directory.GetDirectories(_follower.Data, "*-stray"));
         Directory.Delete(_follower.At("data/t-0"), recursive: true);
+        if (losesCheckpoints)
+        {
+            SimulateCrash(_follower);
+        }
+
         await _follower.Start();
         AssertReplicas(All);
         Assert.Equal([stray], Directory.GetDirectories(_follower.Data, "*-stray"));
