@@ -17,9 +17,6 @@ internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartit
     /// <summary>Returns whether the path still holds the unwanted log. If it is null, a denied rename waits for the next startup.</summary>
     public Func<bool>? CanRetry { get; init; }
 
-    /// <summary>Whether another copy on this broker takes the place of this stray, which must therefore never be restored.</summary>
-    public bool IsReplaced { get; init; }
-
     /// <summary>Whether an earlier rename has failed.</summary>
     public bool IsRetry { get; init; }
 }
@@ -72,10 +69,11 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     }
 
     /// <summary>Queues a log that is not assigned to this node, to be marked as stray. No data is deleted.</summary>
-    public void MarkStray(FoundLog found) => Add(Abandon(found));
-
-    /// <summary>Queues a log of which this node uses another copy, to be marked as a stray that is never restored.</summary>
-    public void MarkReplaced(FoundLog found) => Add(Abandon(found) with { IsReplaced = true });
+    public void MarkStray(FoundLog found)
+    {
+        found.Log.Abandon();
+        Add(new UnwantedDirectory(found.Directory, found.Log.Partition, found.Log.DirectoryPath, null));
+    }
 
     /// <summary>Queues an unopened partition directory, to be marked as stray.</summary>
     public void MarkStray(ReplicaDirectory directory, PartitionDirectory stray) =>
@@ -109,12 +107,6 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 
         Volatile.Write(ref _isStopped, true);
         dependencies.Removals.Post(new ActionTask(() => dependencies.Loop.Post(new ActionTask(stopped))));
-    }
-
-    private static UnwantedDirectory Abandon(FoundLog found)
-    {
-        found.Log.Abandon();
-        return new UnwantedDirectory(found.Directory, found.Log.Partition, found.Log.DirectoryPath, null);
     }
 
     private void RunLater(long delayMs, Action action)
@@ -203,7 +195,6 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
                     // The name is the only record that needs neither a descriptor nor a block.
                     var unique = dependencies.Randomness.NextUuid();
                     unique = directory.Health.CheckpointShortage is null ? unique : LogDirectory.MarkCheckpointed(unique);
-                    unique = unwanted.IsReplaced ? LogDirectory.MarkReplaced(unique) : unique;
                     renamed = directory.Files.SetAside(path, partition, unique, isDeleted: delayMs is not null);
                 }
             }

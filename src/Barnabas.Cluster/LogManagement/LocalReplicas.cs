@@ -416,27 +416,19 @@ public sealed class LocalReplicas
                 // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
                 replica.Fail(reason);
                 replica.Log.Abandon();
-                var directory = _dependencies.Directories.GetDirectory(replica);
-                DisposeOf(replica.Log, replica.Shard, directory, !keepsFiles, round, isReplaced: reason == Incomplete);
+                DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
             })
         );
     }
 
     /// <summary>Renames the directory of an abandoned log, then releases its name and ends one part of the round. Thread-safe.</summary>
-    internal void DisposeOf(
-        PartitionLog log,
-        PartitionShard shard,
-        ReplicaDirectory directory,
-        bool isDeleted,
-        ChangeRound round,
-        bool isReplaced = false
-    ) =>
+    internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
         // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
         shard.AfterLogRemoved(log, () => Post(() =>
             {
                 directory.PartitionCount--;
                 long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
-                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs) { IsReplaced = isReplaced };
+                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
 
                 // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
                 // offline.

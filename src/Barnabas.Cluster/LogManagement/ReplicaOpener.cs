@@ -157,7 +157,7 @@ internal sealed class ReplicaOpener
         var facts = Inspect(topic, index, copies);
         var decision = ReplicaRules.Decide(facts);
         List<FoundLog> kept = decision.Action == ReplicaAction.CloseAll ? logs : [logs[_inspector.Choose(topic.Partitions[index], copies)]];
-        logs.FindAll(log => !kept.Contains(log)).ForEach(_disposal.MarkReplaced);
+        logs.FindAll(log => !kept.Contains(log)).ForEach(_disposal.MarkStray);
         if (decision.Action != ReplicaAction.Open)
         {
             kept.ForEach(_found.Close);
@@ -240,7 +240,10 @@ internal sealed class ReplicaOpener
 
         directory.PartitionCount++;
         var planned = new PlannedLog(directory, new NewLog(name, topicId, _replicas.GetConfig(topic.Name)));
-        return _isStartup && directory.Id == assigned && TryRestoreStray(planned) ? null : planned;
+
+        // A stray may have keys whose tombstones the other replicas have removed, so a replica that cannot be elected starts empty.
+        var mayRestore = _isStartup && directory.Id == assigned && facts.IsElectable;
+        return mayRestore && TryRestoreStray(planned) ? null : planned;
     }
 
     // An earlier startup may have marked the partition as stray because it started with outdated metadata. Returns false if it did not.

@@ -122,12 +122,6 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Returns the unique part for <see cref="SetAside"/> that records that the checkpoints still name the log.</summary>
     public static Uuid MarkCheckpointed(Uuid unique) => unique with { High = 0 };
 
-    /// <summary>
-    /// Returns the unique part for <see cref="SetAside"/> that excludes a stray from <see cref="RestoreStray"/>. A replaced log may have
-    /// keys whose tombstones the other replicas have removed since.
-    /// </summary>
-    public static Uuid MarkReplaced(Uuid unique) => unique with { High = ulong.MaxValue };
-
     /// <summary>Returns whether the partition's checkpoint entries at startup may belong to a deleted log of that name.</summary>
     public bool HadCheckpointedDeletion(TopicPartition partition) =>
         PendingDeletions.Any(path => path.StartsWith(GetPath($"{partition}.{0:x16}"), StringComparison.Ordinal));
@@ -440,12 +434,12 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>
     /// Restores a stray directory of an earlier run, and opens the log with recovery. Returns null unless exactly one stray
-    /// directory that was not replaced has this partition and topic ID.
+    /// directory has this partition and topic ID.
     /// </summary>
     public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
     {
         var name = partition.ToString();
-        if (FindStrays(partition, topicId).Where(path => !IsReplaced(path)).ToList() is not [var match])
+        if (FindStrays(partition, topicId).ToList() is not [var match])
         {
             return null;
         }
@@ -476,9 +470,6 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
-
-    private static bool IsReplaced(string strayPath) =>
-        System.IO.Path.GetExtension(strayPath).StartsWith($".{ulong.MaxValue:x16}", StringComparison.Ordinal);
 
     // A long topic name is shortened.
     private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId) =>

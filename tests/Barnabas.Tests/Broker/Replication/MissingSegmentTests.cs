@@ -492,10 +492,10 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     /// <summary>The discarded log may have keys whose tombstones the other replicas have removed since.</summary>
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Discarded_log_is_not_restored_in_place_of_its_removed_copy(bool losesCheckpoints)
+    [Theory, InlineData(1, false), InlineData(1, true), InlineData(2, false), InlineData(2, true)]
+    public async Task Discarded_log_is_not_restored_in_place_of_its_removed_copy(int minIsr, bool losesCheckpoints)
     {
-        await StartAsync("compact", minIsr: 1);
+        await StartAsync("compact", minIsr);
         await _follower.Stop();
         Damage(_follower, 4);
         await _follower.Start();

@@ -253,25 +253,6 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Unused_copy_is_not_restored_after_the_replica_has_moved_to_its_directory()
-    {
-        _node.CreateTopic("t");
-        Fill(3);
-        var (from, to) = GetSourceAndTarget();
-        await _node.Stop();
-        LiveFolder.Copy(_node.At($"{from}/t-0"), _node.At($"{to}/t-0"));
-        await _node.Start();
-        Polling.Until(() => ListPartitions(to) is [not "t-0"]);
-        var stray = Assert.Single(ListPartitions(to));
-        Move(to, "t", 2, 0);
-        Polling.Until(() => ListPartitions(to).Contains("t-0") && !ListPartitions(from).Contains("t-0"));
-        await _node.Stop();
-        Directory.Delete(_node.At($"{to}/t-0"), recursive: true);
-        await _node.Start();
-        Assert.Contains(stray, ListPartitions(to));
-    }
-
-    [Fact]
     public async Task Failure_to_write_a_clean_shutdown_marker_does_not_block_the_shutdown()
     {
         var disk = new FaultyDisk(new FileDisk());
