@@ -84,8 +84,8 @@ public static class BrokerDirectories
 
         var moved = partition with { Directories = partition.Directories.SetItem(replicaIndex, directory) };
 
-        // An outdated follower may discard its log. A new leader epoch fences the fetches that it has sent from that log.
-        var fencesFetches = directory == DirectoryIds.Outdated && partition.Leader >= 0 && partition.Leader != broker.Id;
+        // An outdated follower may have discarded its log. A new leader epoch fences that log's fetches before the copy can join the ISR.
+        var fencesFetches = partition.IsOutdated(broker.Id) && partition.Leader >= 0 && partition.Leader != broker.Id;
         decision.Add(
             new MetadataRecord(
                 PartitionChangeRecord.RecordType,
