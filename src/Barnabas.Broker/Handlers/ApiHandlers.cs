@@ -87,6 +87,9 @@ internal sealed record BrokerHandlerDependencies
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required UnreachableLeaders LostLeaders { get; init; }
 
+    /// <summary>Returns false while this broker may be fenced.</summary>
+    public required Func<bool> HasValidSession { get; init; }
+
     /// <summary>Notes the fetches of followers, or null.</summary>
     public FollowerContacts? Followers { get; init; }
 
@@ -132,7 +135,8 @@ internal static class ApiHandlers
             new ReplicationConfig(node.Admin.Config()).IsRackAware,
             node.LeaderThrottle,
             node.Traffic,
-            node.Followers
+            node.Followers,
+            node.HasValidSession
         )),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups, node.Admin.Config)),

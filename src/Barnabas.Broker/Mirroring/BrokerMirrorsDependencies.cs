@@ -22,4 +22,7 @@ internal sealed record BrokerMirrorsDependencies
 
     /// <summary>Creates connections to the other local brokers.</summary>
     public required Func<BrokerConnections> CreateConnections { get; init; }
+
+    /// <summary>Returns false while this broker may be fenced, so that another broker may be the synchronizer.</summary>
+    public required Func<bool> HasValidSession { get; init; }
 }

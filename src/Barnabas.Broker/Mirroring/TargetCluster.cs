@@ -42,6 +42,9 @@ internal sealed class TargetCluster(BrokerContext broker, BrokerMirrorsDependenc
 
     public int NodeId => broker.Config.NodeId;
 
+    /// <inheritdoc cref="BrokerMirrorsDependencies.HasValidSession"/>
+    public bool HasValidSession => dependencies.HasValidSession();
+
     /// <summary>The latest metadata.</summary>
     public MetadataImage Image => broker.Metadata.Image;
 

@@ -200,6 +200,7 @@ internal sealed class BrokerStage
                 Groups = Coordinators.Groups,
                 Transport = dependencies.Transport,
                 CreateConnections = CreateConnections,
+                HasValidSession = () => lifecycle.HasValidSession,
             }
         );
         Schemas = new BrokerSchemas(_broker, dependencies.MemoryBytes, () =>
@@ -385,6 +386,7 @@ internal sealed class BrokerStage
                 IsrProposals = _replication.IsrProposals,
                 LeaderThrottle = _replication.LeaderThrottle,
                 LostLeaders = _replication.LostLeaders,
+                HasValidSession = () => _metadata.Lifecycle.HasValidSession,
                 Followers = _replication.Followers,
             }
         );

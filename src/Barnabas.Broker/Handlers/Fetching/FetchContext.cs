@@ -26,6 +26,9 @@ internal readonly record struct FetchContext(
     /// <summary>Whether this is a broker's <see cref="Peers.RepairFetch"/>.</summary>
     public bool IsRepair { get; init; }
 
+    /// <summary>Whether this broker may be fenced, so that its partitions may have other leaders. It affects only errors.</summary>
+    public bool MayBeReplaced { get; init; }
+
     /// <summary>Returns whether an unchanged partition gets the same response in both contexts.</summary>
     public bool IsEquivalentTo(in FetchContext other) =>
         Limit == other.Limit

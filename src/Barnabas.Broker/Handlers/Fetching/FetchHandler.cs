@@ -29,6 +29,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
 /// <param name="traffic">The per-topic traffic counters, or null to count nothing.</param>
 /// <param name="followers">Notes each fetch of a follower, or null.</param>
+/// <param name="hasValidSession">Returns false while this broker may be fenced.</param>
 internal sealed class FetchHandler(
     PartitionFinder partitions,
     FetchSessionCache sessions,
@@ -38,7 +39,8 @@ internal sealed class FetchHandler(
     bool selectsPreferredReplica = false,
     ReplicationThrottle? leaderThrottle = null,
     BrokerTraffic? traffic = null,
-    FollowerContacts? followers = null
+    FollowerContacts? followers = null,
+    Func<bool>? hasValidSession = null
 ) : IRequestHandler
 {
     private const int FinalEpoch = -1;
@@ -127,7 +129,11 @@ internal sealed class FetchHandler(
                 ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name)
                 : null;
         var isRepair = view.ReplicaId == RepairFetch.ReplicaId && permissions?.IsAllowed(AclOperationCode.ClusterAction) != false;
-        return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions) { IsRepair = isRepair };
+        return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions)
+        {
+            IsRepair = isRepair,
+            MayBeReplaced = hasValidSession?.Invoke() == false,
+        };
     }
 
     private ErrorCode ResolveSession(Request request, in FetchRequestView view, FetchOperation work, Permissions? permissions)

@@ -454,6 +454,12 @@ internal sealed class FetchPartitionReads
             };
         }
 
+        // The position may come from a later leader. OFFSET_OUT_OF_RANGE would make the consumer reset it, and repeat or skip records.
+        if (_context.MayBeReplaced && (partition.FetchOffset > view.LogEndOffset || partition.LastFetchedEpoch > view.Epochs.Latest))
+        {
+            return (ErrorCode.NotLeaderOrFollower, null);
+        }
+
         if (partition.LastFetchedEpoch >= 0)
         {
             if (partition.LastFetchedEpoch > view.Epochs.Latest)

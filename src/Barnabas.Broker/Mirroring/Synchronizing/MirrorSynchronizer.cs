@@ -98,7 +98,7 @@ internal sealed class MirrorSynchronizer
         var source = _source;
         var copiesAcls = _config.CopiesAcls;
         var startUs = _local.Loop.NowUs;
-        var context = new SyncContext(_local, source, _config, () =>
+        var context = BeginRound(() =>
             !_synchronization.IsStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
         );
         var (address, confirmed) = await _topics.RunAsync(context, _groups);
@@ -121,12 +121,20 @@ internal sealed class MirrorSynchronizer
 
     private async Procedure<long?> AdvanceStatesAsync()
     {
-        var context = new SyncContext(_local, _source, _config, () => !_transitions.IsStopped);
+        var context = BeginRound(() => !_transitions.IsStopped);
         await new TopicTransitions(context, _groups, _promotionNotes).RunAsync();
         _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
         return !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
             : _transitionError is null ? TransitionIntervalMs
             : RetryMs;
+    }
+
+    // An isolated broker has not learned that it was replaced, and could overwrite the offsets of a topic that was promoted meanwhile.
+    // A round that has skipped a step for that reason must not continue once the session is valid again.
+    private SyncContext BeginRound(Func<bool> isWanted)
+    {
+        var hasSession = true;
+        return new SyncContext(_local, _source, _config, () => (hasSession &= _local.HasValidSession) && isWanted());
     }
 
     private void WarnIfPersistent(string? error)
