@@ -87,8 +87,8 @@ internal sealed record BrokerHandlerDependencies
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required UnreachableLeaders LostLeaders { get; init; }
 
-    /// <summary>Returns false while this broker may be fenced.</summary>
-    public required Func<bool> HasValidSession { get; init; }
+    /// <summary>Returns true while this broker may be fenced, unless <c>barnabas.healing.enable</c> is false.</summary>
+    public required Func<bool> MayBeReplaced { get; init; }
 
     /// <summary>Notes the fetches of followers, or null.</summary>
     public FollowerContacts? Followers { get; init; }
@@ -136,7 +136,7 @@ internal static class ApiHandlers
             node.LeaderThrottle,
             node.Traffic,
             node.Followers,
-            node.HasValidSession
+            node.MayBeReplaced
         )),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups, node.Admin.Config)),

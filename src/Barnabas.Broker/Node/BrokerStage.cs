@@ -386,7 +386,7 @@ internal sealed class BrokerStage
                 IsrProposals = _replication.IsrProposals,
                 LeaderThrottle = _replication.LeaderThrottle,
                 LostLeaders = _replication.LostLeaders,
-                HasValidSession = () => _metadata.Lifecycle.HasValidSession,
+                MayBeReplaced = () => !_metadata.Lifecycle.HasValidSession && _broker.Live.Broker.IsHealingEnabled,
                 Followers = _replication.Followers,
             }
         );

@@ -29,7 +29,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
 /// <param name="traffic">The per-topic traffic counters, or null to count nothing.</param>
 /// <param name="followers">Notes each fetch of a follower, or null.</param>
-/// <param name="hasValidSession">Returns false while this broker may be fenced.</param>
+/// <param name="mayBeReplaced">Returns the value of <see cref="FetchContext.MayBeReplaced"/>.</param>
 internal sealed class FetchHandler(
     PartitionFinder partitions,
     FetchSessionCache sessions,
@@ -40,7 +40,7 @@ internal sealed class FetchHandler(
     ReplicationThrottle? leaderThrottle = null,
     BrokerTraffic? traffic = null,
     FollowerContacts? followers = null,
-    Func<bool>? hasValidSession = null
+    Func<bool>? mayBeReplaced = null
 ) : IRequestHandler
 {
     private const int FinalEpoch = -1;
@@ -132,7 +132,7 @@ internal sealed class FetchHandler(
         return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions)
         {
             IsRepair = isRepair,
-            MayBeReplaced = hasValidSession?.Invoke() == false,
+            MayBeReplaced = mayBeReplaced?.Invoke() == true,
         };
     }
 

@@ -114,7 +114,8 @@ public sealed class MirrorClusterTests
     [Fact]
     public async Task Source_leader_that_is_cut_off_from_its_cluster_is_replaced_and_cannot_fail_the_topic()
     {
-        await using var east = await StartAsync(Replicated, count: 3);
+        // Without healing, the deposed leader still responds from its shorter log, as earlier releases do.
+        await using var east = await StartAsync($"{Replicated} barnabas.healing.enable=false", count: 3);
         await using var west = await StartAsync();
         await east.CreateTopicAsync();
         east.Write("a=0");
