@@ -1,5 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Faults;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Messages;
 using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
@@ -165,6 +167,66 @@ public sealed class MirrorClusterTests
             status.FindNote("late") is not null || status.Topics.Any(topic => topic.State == MirrorState.Failed)
         );
         Assert.All(status.Topics, topic => Assert.Equal(MirrorState.Mirroring, topic.State));
+    }
+
+    [Fact]
+    public async Task Fenced_synchronizer_that_still_reaches_the_coordinator_copies_no_offset()
+    {
+        // Healing would replace the active controller, and thereby end the fault.
+        await using var east = await StartAsync();
+        await using var west = await StartAsync(
+            "default.replication.factor=3 min.insync.replicas=1 offsets.topic.replication.factor=1 broker.session.timeout.ms=3000 "
+                + "broker.heartbeat.interval.ms=200 barnabas.healing.enable=false",
+            count: 3
+        );
+        int controller;
+        while ((controller = (await west.Admin.Quorum.DescribeAsync()).Leader ?? 1) == 1)
+        {
+            await west.Nodes.StopAsync(1);
+            await west.RestartAsync(1);
+        }
+
+        var other = controller == 2 ? 3 : 2;
+        await west.Admin.Topics.CreateAsync(
+            new NewTopic("__consumer_offsets")
+            {
+                ReplicaAssignment =
+                [
+                    [other],
+                ],
+            }
+        );
+        await east.CreateTopicAsync();
+        east.Write("a=0", "b=1");
+        await east.CommitAsync("g", new GroupOffset(1));
+        await west.MirrorAsync(east);
+        await west.AwaitOffsetAsync("g", new GroupOffset(1));
+        await west.Admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(Topic, 0)] = [other] });
+        await OperatedCluster.UntilAsync(async () => (await west.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Replicas.Count == 1);
+        await west.AwaitSynchronizationAsync();
+
+        // Node 1 learns neither that it is no longer the synchronizer, nor that the mirror omits the group.
+        west.Nodes.Isolate(1, controller);
+        using (var client = new WireClient(west.Nodes.GetPort(other)))
+        {
+            Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest(), 12).Brokers.Count == 2);
+        }
+
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{west.Nodes.GetPort(other)}" });
+        await new MirrorAdmin(admin).SetAsync(MirrorSite.Mirror, Parse("groups=none"), default);
+        AwaitRounds();
+        await east.CommitAsync("g", new GroupOffset(2));
+        AwaitRounds();
+        Assert.Equal(new GroupOffset(1), (await admin.Groups.GetOffsetsAsync("g"))[new(Topic, 0)]);
+        west.Nodes.Heal();
+
+        // Each round of either synchronizer requests the source's metadata.
+        void AwaitRounds()
+        {
+            var faults = east.Nodes.GetFaults(1);
+            faults.Add(ApiKey.Metadata, new RequestFault(), times: 40);
+            Polling.Until(() => faults.Pending == 0);
+        }
     }
 
     [Theory, InlineData("mirroring"), InlineData("promoting")]

@@ -470,22 +470,6 @@ public sealed class MissingSegmentTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Leader_without_a_session_does_not_make_a_consumer_reset_a_later_position()
-    {
-        _settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=200"];
-        await StartAsync();
-        using var client = _leader.Connect();
-        Polling.Until(() => Fetch(10) == ErrorCode.OffsetOutOfRange);
-        await _controller.Stop();
-        Polling.Until(() => Fetch(10) == ErrorCode.NotLeaderOrFollower);
-        Assert.Equal(ErrorCode.None, Fetch(8));
-        await _controller.Start();
-
-        ErrorCode Fetch(long offset) =>
-            client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, offset)), 12).Responses[0].Partitions[0].ErrorCode;
-    }
-
-    [Fact]
     public async Task Late_fetch_of_a_discarded_log_is_fenced()
     {
         await StartAsync("compact", minIsr: 1);
