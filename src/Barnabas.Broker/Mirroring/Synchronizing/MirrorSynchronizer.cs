@@ -98,14 +98,9 @@ internal sealed class MirrorSynchronizer
         var source = _source;
         var copiesAcls = _config.CopiesAcls;
         var startUs = _local.Loop.NowUs;
-        var context = BeginRound(() =>
+        var result = _lastSync = await RunRoundAsync(CopyAsync, () =>
             !_synchronization.IsStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
         );
-        var (address, confirmed) = await _topics.RunAsync(context, _groups);
-        await _groups.RunAsync(context, confirmed);
-        await AclSynchronizer.RunAsync(context, address, confirmed, _groups.Groups);
-
-        var result = _lastSync = context.Result;
         _syncedUs = result is { Error: null, IsIncomplete: false } ? startUs : _syncedUs;
         if (!_synchronization.IsStopped)
         {
@@ -119,22 +114,40 @@ internal sealed class MirrorSynchronizer
         return Math.Min(_config.SyncIntervalMs, retryMs);
     }
 
+    private async Procedure CopyAsync(SyncContext context)
+    {
+        var (address, confirmed) = await _topics.RunAsync(context, _groups);
+        await _groups.RunAsync(context, confirmed);
+        await AclSynchronizer.RunAsync(context, address, confirmed, _groups.Groups);
+    }
+
     private async Procedure<long?> AdvanceStatesAsync()
     {
-        var context = BeginRound(() => !_transitions.IsStopped);
-        await new TopicTransitions(context, _groups, _promotionNotes).RunAsync();
-        _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
-        return !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
+        var result = await RunRoundAsync(
+            context => new TopicTransitions(context, _groups, _promotionNotes).RunAsync(),
+            () => !_transitions.IsStopped
+        );
+        _transitionError = result.Error ?? result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
+        return result.IsIncomplete ? RetryMs
+            : !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
             : _transitionError is null ? TransitionIntervalMs
             : RetryMs;
     }
 
     // An isolated broker has not learned that it was replaced, and could overwrite the offsets of a topic that was promoted meanwhile.
-    // A round that has skipped a step for that reason must not continue once the session is valid again.
-    private SyncContext BeginRound(Func<bool> isWanted)
+    // A round that may have skipped a step must neither continue nor count as complete, even if the reason has ended.
+    private async Procedure<SyncResult> RunRoundAsync(Func<SyncContext, Procedure> steps, Func<bool> isWanted)
     {
-        var hasSession = true;
-        return new SyncContext(_local, _source, _config, () => (hasSession &= _local.HasValidSession) && isWanted());
+        var isActive = true;
+        var context = new SyncContext(_local, _source, _config, () => isActive &= _local.HasValidSession && isWanted());
+        if (context.IsActive())
+        {
+            await steps(context);
+        }
+
+        context.Result.IsIncomplete |= !context.IsActive();
+        context.Result.AddError(_local.HasValidSession ? null : $"broker {_local.NodeId} has no session with the active controller");
+        return context.Result;
     }
 
     private void WarnIfPersistent(string? error)

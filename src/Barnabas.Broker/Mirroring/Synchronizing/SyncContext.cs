@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Mirroring.Synchronizing;
 /// <param name="Local">This cluster.</param>
 /// <param name="Source">The source cluster.</param>
 /// <param name="Config">The mirror's settings at the start.</param>
-/// <param name="IsActive">Returns false once this broker is no longer the synchronizer, or the settings have changed.</param>
+/// <param name="IsActive">Returns false once this broker may no longer be the synchronizer, or the settings have changed.</param>
 internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, MirrorConfig Config, Func<bool> IsActive)
 {
     public SyncResult Result { get; } = new();

@@ -36,7 +36,6 @@ internal sealed class TopicSynchronizer
     {
         var (metadata, address, error) = await context.Source.GetMetadataAsync(null, _rotation, context.Local.Loop);
         context.Result.AddError(error);
-        context.Result.IsIncomplete = !context.IsActive();
         if (metadata is null || !context.IsActive())
         {
             return (null, []);

@@ -207,26 +207,48 @@ public sealed class MirrorClusterTests
 
         // Node 1 learns neither that it is no longer the synchronizer, nor that the mirror omits the group.
         west.Nodes.Isolate(1, controller);
-        using (var client = new WireClient(west.Nodes.GetPort(other)))
-        {
-            Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest(), 12).Brokers.Count == 2);
-        }
-
+        Polling.Until(() => west.Call<MetadataResponse>(other, new MetadataRequest(), 12).Brokers.Count == 2);
         await using var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{west.Nodes.GetPort(other)}" });
         await new MirrorAdmin(admin).SetAsync(MirrorSite.Mirror, Parse("groups=none"), default);
         AwaitRounds();
         await east.CommitAsync("g", new GroupOffset(2));
         AwaitRounds();
         Assert.Equal(new GroupOffset(1), (await admin.Groups.GetOffsetsAsync("g"))[new(Topic, 0)]);
+        Assert.Equal("broker 1 has no session with the active controller", DescribeOnNode1(west).Error);
         west.Nodes.Heal();
 
-        // Each round of either synchronizer requests the source's metadata.
+        // Each round of a synchronizer requests the source's metadata.
         void AwaitRounds()
         {
             var faults = east.Nodes.GetFaults(1);
             faults.Add(ApiKey.Metadata, new RequestFault(), times: 40);
             Polling.Until(() => faults.Pending == 0);
         }
+    }
+
+    [Fact]
+    public async Task Synchronization_that_has_skipped_steps_does_not_count_as_complete()
+    {
+        await using var east = await StartAsync();
+        await using var west = await StartAsync("broker.session.timeout.ms=3000 broker.heartbeat.interval.ms=200", count: 3);
+        await east.CreateTopicAsync();
+        await west.MirrorAsync(east);
+        await west.SetMirrorAsync("sync.interval.ms=3600000");
+        await west.AwaitStatusAsync(status => !status.IsSynchronizedWithin(2_000));
+
+        // The session expires while the next round waits for the settings of the new topic.
+        await east.CreateTopicAsync(topic: "late");
+        var faults = east.Nodes.GetFaults(1);
+        faults.Add(ApiKey.DescribeConfigs, new RequestFault { Delay = TimeSpan.FromSeconds(5) });
+        await west.SetMirrorAsync("topics=.*");
+        Polling.Until(() => faults.Pending == 0);
+        west.Nodes.Isolate(1);
+        west.Nodes.Isolate(2);
+        Polling.Until(() => DescribeOnNode1(west).Error.Contains("no session", StringComparison.Ordinal));
+        Assert.InRange(DescribeOnNode1(west).SyncAgeMs, 7_000, long.MaxValue);
+
+        west.Nodes.Heal();
+        await west.AwaitTopicAsync(_ => true, "late");
     }
 
     [Theory, InlineData("mirroring"), InlineData("promoting")]
@@ -272,6 +294,12 @@ public sealed class MirrorClusterTests
             OperatedCluster.UntilAsync(async () =>
                 (await west.Admin.Configs.GetTopicValuesAsync([Topic], [MirrorTopicSettings.StateKey], default, node)).ContainsValue(state)
             );
+    }
+
+    private static DescribeStatisticsResponse.Mirror DescribeOnNode1(MirrorSite site)
+    {
+        var request = new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = MirrorSite.Mirror };
+        return site.Call<DescribeStatisticsResponse>(1, request, 0).Mirrors[0];
     }
 
     private static async Task MoveLeaderAsync(MirrorSite site)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Client;
@@ -231,6 +232,29 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     {
         _running.Remove(node);
         nodes.Isolate(node);
+    }
+
+    /// <summary>Calls one node, and repeats the call if that node closes its client connections after its isolation.</summary>
+    public TResponse Call<TResponse>(int node, IMessage request, short version)
+        where TResponse : class, IMessage<TResponse>
+    {
+        TResponse? response = null;
+        Polling.Until(TryCall);
+        return response!;
+
+        bool TryCall()
+        {
+            try
+            {
+                using var client = new WireClient(nodes.GetPort(node));
+                response = client.Call<TResponse>(request, version);
+                return true;
+            }
+            catch (Exception e) when (e is IOException or SocketException)
+            {
+                return false;
+            }
+        }
     }
 
     public Task KillAsync(int node = 1)

@@ -195,7 +195,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
             OnWritten(group, topics, changed, error);
         }
 
-        if (deleted.Count > 0)
+        if (deleted.Count > 0 && context.IsActive())
         {
             Report(context, source.Group, await store.DeleteAsync(source.Group, deleted), topics, deleted);
         }
