@@ -157,7 +157,7 @@ internal static class ApiHandlers
         Both(admin => new DeleteTopicsHandler(admin)),
         Broker(node => new DeleteRecordsHandler(node.Partitions)),
         Broker(node => new InitProducerIdHandler(node.ProducerIds, node.Transactions, node.Budgets.Producers.Budget)),
-        Broker(node => new OffsetForLeaderEpochHandler(node.Partitions)),
+        Broker(node => new OffsetForLeaderEpochHandler(node.Partitions, node.MayBeReplaced)),
         Broker(node => new AddPartitionsToTxnHandler(node.Transactions)),
         Broker(node => new AddOffsetsToTxnHandler(node.Transactions, node.Admin.Config().Groups.OffsetsTopicPartitions)),
         Broker(node => new EndTxnHandler(node.Transactions)),

@@ -18,6 +18,10 @@ public static class PartitionReader
     /// <summary>Returns OFFSET_OUT_OF_RANGE if a read at the offset would, and NONE otherwise. Does not access the disk.</summary>
     public static ErrorCode CheckRange(LogView view, long offset) => view.IsInRange(offset) ? ErrorCode.None : ErrorCode.OffsetOutOfRange;
 
+    /// <summary>Returns whether a consumer's position is beyond this log, so that it may come from a later leader.</summary>
+    public static bool MayBeFromSuccessor(Replica replica, int leaderEpoch, long offset = 0) =>
+        replica is { State.ReplicaCount: > 1, View: var view } && (offset > view.LogEndOffset || leaderEpoch > view.Epochs.Latest);
+
     /// <summary>
     /// Returns the error for corrupt records. Clients retry KAFKA_STORAGE_ERROR, which helps while a repair or another leader is expected.
     /// They pass CORRUPT_MESSAGE to the application.

@@ -454,8 +454,11 @@ internal sealed class FetchPartitionReads
             };
         }
 
-        // The position may come from a later leader. OFFSET_OUT_OF_RANGE would make the consumer reset it, and repeat or skip records.
-        if (_context.MayBeReplaced && (partition.FetchOffset > view.LogEndOffset || partition.LastFetchedEpoch > view.Epochs.Latest))
+        // OFFSET_OUT_OF_RANGE would make the consumer reset its position, and repeat or skip records.
+        if (
+            _context.MayBeReplaced
+            && PartitionReader.MayBeFromSuccessor(partition.Replica, partition.LastFetchedEpoch, partition.FetchOffset)
+        )
         {
             return (ErrorCode.NotLeaderOrFollower, null);
         }

@@ -1,11 +1,14 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
+using Barnabas.Cluster.Reading;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>Returns the end offset of a leader epoch, which consumers and followers use to detect log divergence.</summary>
-internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
+/// <param name="partitions">Finds the local replicas.</param>
+/// <param name="mayBeReplaced">Returns the value of <see cref="Fetching.FetchContext.MayBeReplaced"/>.</param>
+internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions, Func<bool> mayBeReplaced)
     : MessageHandler<OffsetForLeaderEpochRequest>(ApiKey.OffsetForLeaderEpoch)
 {
     private const int DebuggingId = -2;
@@ -24,7 +27,7 @@ internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
             var results = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult { Topic = topic.Topic };
             foreach (var requested in topic.Partitions)
             {
-                results.Partitions.Add(GetEpochEndOffset(topic.Topic, requested, message.ReplicaId == DebuggingId));
+                results.Partitions.Add(GetEpochEndOffset(topic.Topic, requested, message.ReplicaId));
             }
 
             response.Topics.Add(results);
@@ -36,13 +39,26 @@ internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
     private OffsetForLeaderEpochResponse.EpochEndOffset GetEpochEndOffset(
         string topic,
         OffsetForLeaderEpochRequest.OffsetForLeaderPartition requested,
-        bool isDebugging
+        int replicaId
     )
     {
         var result = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = requested.Partition };
-        result.ErrorCode = isDebugging
-            ? partitions.Find(topic, requested.Partition, requested.CurrentLeaderEpoch, out var replica)
-            : partitions.FindLeader(topic, requested.Partition, requested.CurrentLeaderEpoch, out replica);
+        result.ErrorCode =
+            replicaId == DebuggingId
+                ? partitions.Find(topic, requested.Partition, requested.CurrentLeaderEpoch, out var replica)
+                : partitions.FindLeader(topic, requested.Partition, requested.CurrentLeaderEpoch, out replica);
+
+        // librdkafka resets a position whose epoch the leader does not know.
+        if (
+            result.ErrorCode == ErrorCode.None
+            && replicaId < 0
+            && mayBeReplaced()
+            && PartitionReader.MayBeFromSuccessor(replica, requested.LeaderEpoch)
+        )
+        {
+            result.ErrorCode = ErrorCode.NotLeaderOrFollower;
+        }
+
         if (result.ErrorCode == ErrorCode.None)
         {
             var view = replica.View;
