@@ -126,12 +126,16 @@ public sealed class LogDirectory : IDisposable
     public bool HadCheckpointedDeletion(TopicPartition partition) =>
         PendingDeletions.Any(path => path.StartsWith(GetPath($"{partition}.{0:x16}"), StringComparison.Ordinal));
 
-    /// <summary>Returns whether a move of the partition had left a future log or a marked stray here at startup. May block.</summary>
-    public bool HadMove(TopicPartition partition, Uuid topicId)
+    /// <summary>
+    /// Returns whether the partition had remains here at startup that cannot be restored as its log: the future log or the marked stray of
+    /// a move, or several strays, of which any may be the latest. May block.
+    /// </summary>
+    public bool HadUnusableRemains(TopicPartition partition, Uuid topicId)
     {
         try
         {
-            return HadFuture(partition, topicId) || FindStrays(partition, topicId).Any(MoveMarker.Exists);
+            return HadFuture(partition, topicId)
+                || FindStrays(partition, topicId).Where((path, index) => index > 0 || MoveMarker.Exists(path)).Any();
         }
         catch (IOException)
         {

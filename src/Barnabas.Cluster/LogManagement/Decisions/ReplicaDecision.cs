@@ -69,7 +69,7 @@ public enum ReplicaReason
     Usable,
     Closed,
     Requested,
-    InterruptedMove,
+    UnusableRemains,
     New,
     DirectoryOffline,
     Replaceable,

@@ -141,8 +141,8 @@ public readonly record struct ReplicaFacts
 
     public Absence Absence { get; init; }
 
-    /// <summary>Whether the assigned directory has the remains of a move, and no directory has a copy.</summary>
-    public bool HasInterruptedMove { get; init; }
+    /// <summary>Whether the assigned directory has the remains of a move or several strays, and no directory has a copy.</summary>
+    public bool HasUnusableRemains { get; init; }
 
     /// <summary>Whether the directories are a backup, and another replica may have led since it was taken.</summary>
     public bool IsRestored { get; init; }

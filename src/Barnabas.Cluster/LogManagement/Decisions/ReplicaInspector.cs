@@ -36,7 +36,7 @@ public sealed class ReplicaInspector(int nodeId, IReadOnlyList<LogDirectory> dir
         var facts = ReadMetadata(image, topic, index) with { HasClosedCopy = hasClosedCopy };
         if (copies.Count == 0)
         {
-            return facts with { HasInterruptedMove = assigned?.HadMove(name, topic.Id) == true };
+            return facts with { HasUnusableRemains = assigned?.HadUnusableRemains(name, topic.Id) == true };
         }
 
         var copy = copies[Choose(partition, copies)];

@@ -89,9 +89,9 @@ public static class ReplicaRules
             ReplicaReport.Directory
         ),
         new(
-            ReplicaReason.InterruptedMove,
-            "The source of an interrupted move is absent, and the replica must be complete",
-            facts => facts is { HasInterruptedMove: true, MayLackRecords: false },
+            ReplicaReason.UnusableRemains,
+            "Only the target of an interrupted move or several strays remain, and the replica must be complete",
+            facts => facts is { HasUnusableRemains: true, MayLackRecords: false },
             ReplicaAction.StayOffline,
             ReplicaReport.Missing
         ),
@@ -136,7 +136,7 @@ public static class ReplicaRules
             { IsOnline: false } => ElrEffect.Leaves,
 
             // This replica is served although it may be outdated.
-            { CanCatchUp: true } and ({ HasInterruptedMove: true } or { MayHaveNewerCopy: true }) => ElrEffect.AllLeave,
+            { CanCatchUp: true } and ({ HasUnusableRemains: true } or { MayHaveNewerCopy: true }) => ElrEffect.AllLeave,
             { IsAbsent: false } or { Absence: Absence.NeverCreated } => ElrEffect.None,
 
             // A lost disk takes its checkpoints with it.

@@ -54,6 +54,30 @@ public sealed class CopiedDirectoryTests
     }
 
     [Fact]
+    public async Task Partition_with_two_strays_stays_offline_until_one_is_accepted()
+    {
+        await using var node = await StopWithOldMetadata();
+        File.Delete(node.At("data/.kafka_cleanshutdown"));
+        await node.Start();
+        await node.Stop();
+        var stray = Assert.Single(Directory.GetDirectories(node.At("data"), "orders-0.*-stray"));
+        LiveFolder.Copy(stray, node.At($"data/orders-0.{Guid.NewGuid():N}-stray"));
+        Directory.Delete(node.At("metadata"), recursive: true);
+        Directory.Move(node.At("newest"), node.At("metadata"));
+        for (var start = 0; start < 2; start++)
+        {
+            await node.Start();
+            await node.Stop();
+            Assert.False(Directory.Exists(node.At("data/orders-0")));
+        }
+
+        Assert.Contains("orders-0 is not in any usable log directory", node.Log, StringComparison.Ordinal);
+        Directory.Move(stray, node.At("data/orders-0"));
+        await node.Start();
+        Assert.Equal(3, Produce(node));
+    }
+
+    [Fact]
     public async Task Single_node_without_its_metadata_advises_restoring_it()
     {
         await using var node = await StopWithOldMetadata();

@@ -34,7 +34,7 @@ public sealed class ReplicaRulesTests
                 facts is { HasPeers: true, AllowsUncleanElection: false }
                 && facts
                     is { Absence: Absence.Removed }
-                        or { HasInterruptedMove: true }
+                        or { HasUnusableRemains: true }
                         or { HasCopy: false, IsOnline: false }
                         or { IsRestored: true }
                         or { Placement: Placement.ReportedOutdated }
@@ -120,7 +120,7 @@ public sealed class ReplicaRulesTests
     public void Log_that_may_have_existed_ends_the_eligibility_of_its_replica() =>
         Assert.All(
             Combinations.Where(facts =>
-                facts is { HasPeers: true, IsEligible: true, IsOnline: true, IsAbsent: true, HasInterruptedMove: false }
+                facts is { HasPeers: true, IsEligible: true, IsOnline: true, IsAbsent: true, HasUnusableRemains: false }
             ),
             facts =>
                 Assert.Equal(
@@ -229,7 +229,7 @@ public sealed class ReplicaRulesTests
                 Placement = decision.Report == ReplicaReport.Missing ? Placement.ReportedMissing : Placement.ReportedOutdated,
                 Copies = facts.Copies == Copies.Current ? Copies.Elsewhere : facts.Copies,
                 Absence = facts.Absence == Absence.Removed ? Absence.PossiblyRemoved : facts.Absence,
-                HasInterruptedMove = false,
+                HasUnusableRemains = false,
             };
         }
 
@@ -243,10 +243,10 @@ public sealed class ReplicaRulesTests
                 or { Placement: Placement.Failed, HasOfflineDirectory: false }
                 or { HasCopy: false }
                 and ({ End: not LogEnd.Plausible } or { HasGap: true } or { WasClean: true })
-                or { HasCopy: true, HasInterruptedMove: true }
+                or { HasCopy: true, HasUnusableRemains: true }
                 or { IsAbsent: false, Absence: not Absence.NoTrace }
                 or { Placement: not (Placement.Online or Placement.Failed) }
-                and ({ Copies: Copies.Current } or { HasInterruptedMove: true } or { Absence: Absence.Removed or Absence.NeverCreated })
+                and ({ Copies: Copies.Current } or { HasUnusableRemains: true } or { Absence: Absence.Removed or Absence.NeverCreated })
             );
 
     private static IEnumerable<ReplicaFacts> Enumerate() =>
@@ -269,7 +269,7 @@ public sealed class ReplicaRulesTests
             HasClosedCopy = (flags & 8) != 0,
             WasClean = (flags & 16) != 0,
             HasGap = (flags & 32) != 0,
-            HasInterruptedMove = (flags & 64) != 0,
+            HasUnusableRemains = (flags & 64) != 0,
             IsRestored = (flags & 128) != 0,
             HasRequestedDirectory = (flags & 256) != 0,
         };
