@@ -195,6 +195,7 @@ internal sealed class ReplicaOpener
                 $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored",
             _ when facts.Placement == Placement.ReportedMissing && !_isStartup => null,
             _ => $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
+                + $"To accept a directory {name}.*-stray, stop the broker and rename it to {name}. "
                 + $"If its records are lost, run {election}",
         };
         if (message is not null)

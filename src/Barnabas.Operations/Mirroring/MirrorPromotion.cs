@@ -213,7 +213,7 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
 
         if (!IsForced && status.Error is { } error)
         {
-            return $"the last synchronization of the groups fails: {error}. --force omits it";
+            return $"the last synchronization of the groups fails: {error}. If the source is lost, add --force";
         }
 
         return topic.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking;

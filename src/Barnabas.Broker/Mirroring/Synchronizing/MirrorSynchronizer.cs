@@ -128,8 +128,12 @@ internal sealed class MirrorSynchronizer
             () => !_transitions.IsStopped
         );
         _transitionError = result.Error ?? result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
-        return result.IsIncomplete ? RetryMs
-            : !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
+        if (result.IsIncomplete)
+        {
+            return RetryMs;
+        }
+
+        return !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
             : _transitionError is null ? TransitionIntervalMs
             : RetryMs;
     }

@@ -239,13 +239,13 @@ public sealed class MirrorClusterTests
         // The session expires while the next round waits for the settings of the new topic.
         await east.CreateTopicAsync(topic: "late");
         var faults = east.Nodes.GetFaults(1);
-        faults.Add(ApiKey.DescribeConfigs, new RequestFault { Delay = TimeSpan.FromSeconds(5) });
+        faults.Add(ApiKey.DescribeConfigs, new RequestFault { Delay = TimeSpan.FromSeconds(9) });
         await west.SetMirrorAsync("topics=.*");
         Polling.Until(() => faults.Pending == 0);
         west.Nodes.Isolate(1);
         west.Nodes.Isolate(2);
         Polling.Until(() => DescribeOnNode1(west).Error.Contains("no session", StringComparison.Ordinal));
-        Assert.InRange(DescribeOnNode1(west).SyncAgeMs, 7_000, long.MaxValue);
+        Assert.InRange(DescribeOnNode1(west).SyncAgeMs, 11_000, long.MaxValue);
 
         west.Nodes.Heal();
         await west.AwaitTopicAsync(_ => true, "late");

@@ -71,7 +71,7 @@ public sealed class CopiedDirectoryTests
             Assert.False(Directory.Exists(node.At("data/orders-0")));
         }
 
-        Assert.Contains("orders-0 is not in any usable log directory", node.Log, StringComparison.Ordinal);
+        Assert.Contains("To accept a directory orders-0.*-stray", node.Log, StringComparison.Ordinal);
         Directory.Move(stray, node.At("data/orders-0"));
         await node.Start();
         Assert.Equal(3, Produce(node));
@@ -112,7 +112,10 @@ public sealed class CopiedDirectoryTests
     private static long Produce(TestNode node)
     {
         using var client = node.Connect();
-        var response = client.Produce("orders", 0, LogFixture.Batch(3, new BatchOptions()));
+        var response = Polling.Retry(
+            () => client.Produce("orders", 0, LogFixture.Batch(3, new BatchOptions())),
+            response => response.ErrorCode == ErrorCode.NotLeaderOrFollower
+        );
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return response.BaseOffset;
     }
