@@ -18,11 +18,14 @@ public sealed class RequestCountTests : IAsyncDisposable
     private static readonly int PartitionCount = IsLong ? 5000 : 100,
         GroupCount = IsLong ? 1000 : 100;
 
-    private readonly CountingProxy[] _proxies = [new(), new(), new()];
+    private readonly RequestCounter _counter = new();
+    private readonly CountingProxy[] _proxies;
     private readonly string[] _groups = [.. Enumerable.Range(0, GroupCount).Select(number => $"g{number}")];
     private readonly List<string> _excessive = [];
     private readonly TempFolder _store = new();
     private MonitoredCluster _cluster = null!;
+
+    public RequestCountTests() => _proxies = [new(_counter), new(_counter), new(_counter)];
 
     public async ValueTask DisposeAsync()
     {
@@ -101,13 +104,13 @@ public sealed class RequestCountTests : IAsyncDisposable
             "search?topic=big&from=oldest&filter=absent",
             "export?topic=big",
         ];
-        Array.ForEach(_proxies, proxy => proxy.Statistics.Clear());
+        _counter.Statistics.Clear();
         foreach (var page in pages)
         {
             await CountAsync(page, async () => (await console.Browser.Http.GetAsync(page)).EnsureSuccessStatusCode());
         }
 
-        Assert.DoesNotContain(StatisticsKind.Tiers, _proxies.SelectMany(proxy => proxy.Statistics));
+        Assert.DoesNotContain(StatisticsKind.Tiers, _counter.Statistics);
         var export = await console.Browser.Http.GetStringAsync("export?topic=big&uncommitted=on");
         Assert.Equal(PartitionCount, export.Count(letter => letter == '\n'));
         await CountAsync("reset-offsets", async () =>
@@ -133,7 +136,7 @@ public sealed class RequestCountTests : IAsyncDisposable
     [Fact]
     public async Task Tiered_cluster_has_the_same_limit()
     {
-        // Every replica runs its tasks in each interval. If they saturate the brokers, the client probes and hedges while it waits.
+        // Every replica runs its tasks in each interval. At a shorter one, they would saturate the brokers.
         await StartAsync(
             "remote.log.storage.system.enable=true",
             $"rsm.config.storage.root={_store.Path}",
@@ -143,7 +146,7 @@ public sealed class RequestCountTests : IAsyncDisposable
         await OperatedCluster.UntilAsync(async () => (await _cluster.RunAsync("tier status big")).Code == 0);
 
         await RunAsync("doctor");
-        Assert.DoesNotContain(ApiKey.StreamsGroupDescribe, _proxies.SelectMany(proxy => proxy.Requests));
+        Assert.DoesNotContain(ApiKey.StreamsGroupDescribe, _counter.Requests);
         await RunAsync("tier status");
         Assert.True(_excessive.Count == 0, string.Join('\n', _excessive));
     }
@@ -189,9 +192,9 @@ public sealed class RequestCountTests : IAsyncDisposable
 
     private async Task CountAsync(string name, Func<Task> operation)
     {
-        Array.ForEach(_proxies, proxy => proxy.Requests.Clear());
+        _counter.Restart();
         await operation();
-        var sent = _proxies.SelectMany(proxy => proxy.Requests).Where(api => api != ApiKey.ApiVersions).ToList();
+        var sent = _counter.Requests.Where(api => api != ApiKey.ApiVersions).ToList();
         if (sent.Count > MaxRequests)
         {
             _excessive.Add($"{name[..Math.Min(name.Length, 80)]}: {string.Join(", ", sent.CountBy(api => api))}");
