@@ -68,17 +68,9 @@ public sealed class ColumnDefaultTests
         using var database = new TestDatabase("CREATE TABLE t (id int PRIMARY KEY)", server: server);
         database.Settings = Output.OutputLines.WithOutput(database.Settings, output);
         await using var stream = await database.StartAsync();
-        using var transaction = database.Begin(
-            $"SET synchronous_commit = on; CREATE TYPE mood AS ENUM ('ok'); ALTER TABLE t ADD x {type}; INSERT INTO t VALUES (1)"
+        await stream.RunWithDelayedVisibilityAsync(
+            $"CREATE TYPE mood AS ENUM ('ok'); ALTER TABLE t ADD x {type}; INSERT INTO t VALUES (1)"
         );
-        var commit = Task.Run(() => transaction.Run("COMMIT"));
-        stream.WaitUntil(() =>
-            stream.Table is not null
-            || database.Query("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT true FROM pg_locks%'") is [_]
-        );
-
-        stream.WaitUntil(() => database.Query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") is [_]);
-        await commit;
         stream.Run();
         Assert.Equal(expected, Describe(stream.Table!.Columns[1]));
     }

@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Shared;
 
 namespace Barnabas.Connect.Tests.PostgreSql;
 
@@ -7,6 +8,10 @@ namespace Barnabas.Connect.Tests.PostgreSql;
 public sealed class PublicationTests
 {
     private const string Table = "CREATE TABLE t (id int PRIMARY KEY)";
+
+    private const string InsertUnderPartitionName =
+        "ALTER PUBLICATION theirs SET (publish_via_partition_root = false); CREATE TABLE a PARTITION OF t DEFAULT; "
+        + "INSERT INTO t VALUES (1); ALTER PUBLICATION theirs SET (publish_via_partition_root = true)";
 
     [Fact]
     public async Task New_table_has_no_gap_although_a_transaction_spans_its_addition()
@@ -178,18 +183,28 @@ public sealed class PublicationTests
         );
         database.ChangeSource(source => source with { Publication = "theirs" });
         await using var stream = await database.StartAsync();
-        Assert.Equal(
-            ["Insert t (1)"],
-            stream.Run(
-                "BEGIN; ALTER PUBLICATION theirs SET (publish_via_partition_root = false); CREATE TABLE a PARTITION OF t DEFAULT; "
-                    + "INSERT INTO t VALUES (1); ALTER PUBLICATION theirs SET (publish_via_partition_root = true); COMMIT"
-            )
-        );
+        Assert.Equal(["Insert t (1)"], stream.Run($"BEGIN; {InsertUnderPartitionName}; COMMIT"));
 
         stream.Run("DROP TABLE a");
         await stream.ListAsync();
 
         Assert.Equal(["Snapshot t"], stream.Run());
+    }
+
+    [Fact]
+    public async Task Partition_is_looked_up_only_after_the_catalog_shows_the_transaction_that_created_it()
+    {
+        using var server = new PostgreSqlServer("wal_level=logical", "synchronous_standby_names=absent", "synchronous_commit=local");
+        using var database = new TestDatabase(
+            $"{Table} PARTITION BY LIST (id); CREATE PUBLICATION theirs FOR ALL TABLES WITH (publish_via_partition_root = true)",
+            server: server
+        );
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        await using var stream = await database.StartAsync();
+
+        await stream.RunWithDelayedVisibilityAsync(InsertUnderPartitionName);
+
+        Assert.Equal(["Insert t (1)"], stream.Run());
     }
 
     [Fact]

@@ -79,6 +79,22 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
         return [.. Enumerable.Range(0, _events.Count).Select(_ => _events.TryDequeue(out var text) ? text : "")];
     }
 
+    /// <summary>
+    /// Commits SQL, which stays invisible to other sessions until the stream has waited for it or has read its first change. The server
+    /// must have a synchronous standby that is absent.
+    /// </summary>
+    public async Task RunWithDelayedVisibilityAsync(string sql)
+    {
+        using var transaction = _database.Begin($"SET synchronous_commit = on; {sql}");
+        var commit = Task.Run(() => transaction.Run("COMMIT"));
+        WaitUntil(() =>
+            Table is not null || _database.Query("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT true FROM pg_locks%'") is [_]
+        );
+
+        WaitUntil(() => _database.Query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") is [_]);
+        await commit;
+    }
+
     /// <summary>Lists the tables as the pipeline does, and waits until the stream has reacted.</summary>
     public async Task<string[]> ListAsync()
     {

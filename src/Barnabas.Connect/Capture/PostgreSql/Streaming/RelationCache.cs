@@ -83,10 +83,16 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
         CancellationToken cancellationToken
     )
     {
+        // Only the catalog shows whether a table is a partition, so the lookup of its root must see the transaction too.
+        bool isSelected = scope.Filter.Includes(name);
+        if (roots is not null || (isSelected && DependsOnCatalog(identity, fields)))
+        {
+            await WaitForCatalogAsync(transactionId, oid, cancellationToken);
+        }
+
         if (roots is not null && await roots.FindAsync(transactionId, oid, cancellationToken) is { } root)
         {
             // An attached partition may have another column order. A dropped or renamed column keeps its place.
-            await WaitForCatalogAsync(transactionId, oid, cancellationToken);
             List<ColumnDeclaration> columns = await _catalog.ReadDeclarationsAsync(root.Table.Oid, cancellationToken);
             int GetRank(Field field) => columns.FindIndex(column => column.Name == field.Name);
             Queue<Field> ranked = new(fields.Where(field => GetRank(field) >= 0).OrderBy(GetRank));
@@ -97,7 +103,6 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
             return oid;
         }
 
-        bool isSelected = scope.Filter.Includes(name);
         if (roots is not null)
         {
             await roots.CheckFormerPartitionAsync(oid, name, Array.ConvertAll(fields, field => field.Name), cancellationToken);
@@ -108,11 +113,6 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
             scope.Exclusions.Observe(oid, name, [.. fields.Select(field => field.Name)], null);
         }
 
-        await (
-            isSelected && DependsOnCatalog(identity, fields)
-                ? WaitForCatalogAsync(transactionId, oid, cancellationToken)
-                : Task.CompletedTask
-        );
         _relations[oid] = isSelected ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
         _baseTypes.Clear();
         return oid;
