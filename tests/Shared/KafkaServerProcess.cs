@@ -40,12 +40,6 @@ internal sealed class KafkaServerProcess : IDisposable
     /// <summary>Runs a tool and returns its output. Fails the test if the tool fails.</summary>
     public static string Run(params string[] arguments)
     {
-        // The metadata shell takes over the terminal, so it needs a separate process.
-        if (arguments[0] == "metadata-shell")
-        {
-            return Command.Run(ApacheKafka.Launcher, arguments, limit: StartTimeout).Succeeded().Text;
-        }
-
         using var tools = new KafkaTools();
         return tools.Run(arguments[0], arguments[1..]);
     }

@@ -69,20 +69,8 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         using var copy = new TempFolder();
         var log = copy.At("00000000000000000000.log");
         File.Copy(Path.Combine(broker.DataFolder, "__cluster_metadata-0", "00000000000000000000.log"), log);
-        AssertShellOutput("seen", log, "ls", "/image/topics/byName");
-        AssertShellOutput("4444", log, "cat", "/image/configs/TOPIC:seen/retention.ms");
-    }
-
-    // The shell uses the image that it has loaded so far, which may be empty on a busy host.
-    private static void AssertShellOutput(string text, string log, params string[] command)
-    {
-        var shown = "";
-        for (var tries = 0; tries < 20 && !shown.Contains(text); tries++)
-        {
-            shown = Command.Run(ApacheKafka.Launcher, ["metadata-shell", "--snapshot", log, .. command]).Succeeded().Text;
-        }
-
-        Assert.Contains(text, shown);
+        MetadataShell.AssertOutput("seen", log, "ls", "/image/topics/byName");
+        MetadataShell.AssertOutput("4444", log, "cat", "/image/configs/TOPIC:seen/retention.ms");
     }
 
     private static bool IsDumped(string file) =>

@@ -55,20 +55,8 @@ public sealed class KafkaMetadataInteropTests : IDisposable
             KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy),
             StringComparison.Ordinal
         );
-        AssertShellOutput("first", copy, "ls", "/image/topics/byName");
-        AssertShellOutput("4.3-IV0", copy, "cat", "/image/features/metadataVersion");
-    }
-
-    // The shell uses the image that it has loaded so far, which may be empty on a busy host.
-    private static void AssertShellOutput(string text, string snapshot, params string[] command)
-    {
-        var shown = "";
-        for (var tries = 0; tries < 10 && !shown.Contains(text, StringComparison.Ordinal); tries++)
-        {
-            shown = KafkaServerProcess.Run(["metadata-shell", "--snapshot", snapshot, .. command]);
-        }
-
-        Assert.Contains(text, shown, StringComparison.Ordinal);
+        MetadataShell.AssertOutput("first", copy, "ls", "/image/topics/byName");
+        MetadataShell.AssertOutput("4.3-IV0", copy, "cat", "/image/features/metadataVersion");
     }
 
     [PeerFact(Need.Kafka)]
