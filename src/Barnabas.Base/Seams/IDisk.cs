@@ -52,6 +52,10 @@ public interface IDisk
     /// <summary>Returns the entries in ordinal name order. Throws <see cref="IOException"/> if the directory is missing.</summary>
     IReadOnlyList<DiskEntry> List(string path);
 
+    /// <summary>Like <see cref="List(string)"/>, for the matching names. A real disk saves a system call for each other file.</summary>
+    IReadOnlyList<DiskEntry> List(string path, Predicate<ReadOnlySpan<char>> isRelevant) =>
+        [.. List(path).Where(entry => isRelevant(entry.Name))];
+
     /// <summary>
     /// Renames a file or directory atomically within a file system, replacing an existing file. The rename is durable only after
     /// <see cref="SyncDirectory"/>.

@@ -27,8 +27,9 @@ public interface IObjectStore : IDisposable
     /// <summary>Returns all objects below a folder, which is empty or ends with a slash.</summary>
     IEnumerable<(string Key, long Length)> List(string folder);
 
-    /// <summary>Like <see cref="List(string)"/>, but may skip the direct subfolders whose names do not match.</summary>
-    IEnumerable<(string Key, long Length)> List(string folder, Predicate<string> isRelevant) => List(folder);
+    /// <summary>Like <see cref="List(string)"/>, for the folder's own objects and direct subfolders whose names match.</summary>
+    IEnumerable<(string Key, long Length)> List(string folder, Predicate<ReadOnlySpan<char>> isRelevant) =>
+        List(folder).Where(each => isRelevant(each.Key[folder.Length..].Split('/', 2)[0]));
 
     /// <summary>Throws if the store announces that it will delete an object automatically.</summary>
     void VerifyPermanent(string key) { }

@@ -47,14 +47,20 @@ public sealed class FileDisk : IDisk
     public void CreateDirectory(string path) => Guard("mkdir", path, static p => Directory.CreateDirectory(p));
 
     /// <inheritdoc/>
-    public IReadOnlyList<DiskEntry> List(string path)
+    public IReadOnlyList<DiskEntry> List(string path) => List(path, _ => true);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<DiskEntry> List(string path, Predicate<ReadOnlySpan<char>> isRelevant)
     {
         var entries = new List<DiskEntry>();
         Guard("readdir", path, p =>
         {
             // By default, .NET treats an inaccessible directory as empty.
             var options = new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false };
-            var found = new FileSystemEnumerable<DiskEntry>(p, ToEntry, options);
+            var found = new FileSystemEnumerable<DiskEntry>(p, ToEntry, options)
+            {
+                ShouldIncludePredicate = (ref entry) => isRelevant(entry.FileName),
+            };
             entries.AddRange(found);
         });
         entries.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));

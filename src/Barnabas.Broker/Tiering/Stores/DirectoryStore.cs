@@ -106,13 +106,13 @@ internal sealed class DirectoryStore(IDisk disk, string root) : IObjectStore
     public IEnumerable<(string Key, long Length)> List(string folder) => List(folder, _ => true);
 
     /// <inheritdoc/>
-    public IEnumerable<(string Key, long Length)> List(string folder, Predicate<string> isRelevant) =>
+    public IEnumerable<(string Key, long Length)> List(string folder, Predicate<ReadOnlySpan<char>> isRelevant) =>
         Call(() =>
             {
                 RequireRoot();
-                return disk.DirectoryExists(GetPath(folder)) ? disk.List(GetPath(folder)) : [];
+                return disk.DirectoryExists(GetPath(folder)) ? disk.List(GetPath(folder), isRelevant) : [];
             })
-            .Where(entry => entry.IsDirectory ? isRelevant(entry.Name) : !entry.Name.EndsWith(PartialSuffix, StringComparison.Ordinal))
+            .Where(entry => entry.IsDirectory || !entry.Name.EndsWith(PartialSuffix, StringComparison.Ordinal))
             .SelectMany(entry => entry.IsDirectory ? List($"{folder}{entry.Name}/") : [(folder + entry.Name, entry.Length)]);
 
     /// <inheritdoc/>

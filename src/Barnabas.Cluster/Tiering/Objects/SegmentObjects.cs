@@ -40,14 +40,20 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     /// <summary>The memory for chunks of about the usual size.</summary>
     public BufferPool ChunkMemory { get; } = new(chunkBytes, maxRetainedBlocks: 8);
 
-    public string GetKey(RemoteSegment segment, string suffix) =>
-        string.Create(CultureInfo.InvariantCulture, $"{GetFolder(segment.Partition)}{segment.StartOffset:D20}-{segment.Id}{suffix}");
+    public string GetKey(RemoteSegment segment, string suffix) => GetFolder(segment.Partition) + GetBaseName(segment) + suffix;
 
     /// <summary>Returns the keys of a segment's objects, with the manifest first.</summary>
     internal string[] GetKeys(RemoteSegment segment) =>
         [GetKey(segment, ManifestSuffix), GetKey(segment, IndexesSuffix), GetKey(segment, LogSuffix)];
 
     internal Dictionary<string, long> List(RemotePartition partition) => store.List(GetFolder(partition)).ToDictionary();
+
+    /// <summary>Like <see cref="List"/>, but omits the objects of some segments, which a directory then need not examine.</summary>
+    internal Dictionary<string, long> ListExcept(RemotePartition partition, IEnumerable<RemoteSegment> segments)
+    {
+        var omitted = segments.Select(GetBaseName).ToHashSet().GetAlternateLookup<ReadOnlySpan<char>>();
+        return store.List(GetFolder(partition), name => !omitted.Contains(Path.GetFileNameWithoutExtension(name))).ToDictionary();
+    }
 
     /// <summary>Returns whether the store has an object in the folder of a topic.</summary>
     public bool HasObjects(string topic, Uuid topicId) => store.List($"{prefix}{topic}-{topicId}/").Any();
@@ -204,6 +210,9 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     /// <summary>Reads and validates a chunk, through the cache if there is one. The caller must release its memory.</summary>
     internal RemoteChunk ReadChunk(RemoteSegment segment, ChunkIndex index, int number, IDownloadCache? cache = null) =>
         Validate(segment, LogSuffix, () => LoadChunk(segment, index, number, cache));
+
+    private static string GetBaseName(RemoteSegment segment) =>
+        string.Create(CultureInfo.InvariantCulture, $"{segment.StartOffset:D20}-{segment.Id}");
 
     private RemoteChunk LoadChunk(RemoteSegment segment, ChunkIndex index, int number, IDownloadCache? cache)
     {

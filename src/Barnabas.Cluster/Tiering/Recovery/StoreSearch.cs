@@ -97,12 +97,9 @@ internal abstract class StoreSearch(TieredReplica owner, string subject) : Tieri
     private List<InspectedSegment> InspectUndecided(RemoteSegments known)
     {
         var partition = owner.Partition;
-        var lengths = Tier.Objects.List(partition);
-        var decided = known.All.Where(segment => segment.State != RemoteSegmentState.CopyStarted).SelectMany(Tier.Objects.GetKeys);
+        var lengths = Tier.Objects.ListExcept(partition, known.All.Where(segment => segment.State != RemoteSegmentState.CopyStarted));
         List<InspectedSegment> copies = [];
-        foreach (
-            var key in lengths.Keys.Except(decided).Where(key => key.EndsWith(SegmentObjects.ManifestSuffix, StringComparison.Ordinal))
-        )
+        foreach (var key in lengths.Keys.Where(key => key.EndsWith(SegmentObjects.ManifestSuffix, StringComparison.Ordinal)))
         {
             Tier.Workers.RenewDeadline(0);
             try
