@@ -191,8 +191,9 @@ public sealed class PublicationTests
         Assert.Equal(["Snapshot t"], stream.Run());
     }
 
-    [Fact]
-    public async Task Partition_is_looked_up_only_after_the_catalog_shows_the_transaction_that_created_it()
+    [Theory]
+    [InlineData(""), InlineData("REVOKE SELECT ON pg_locks FROM public")]
+    public async Task Partition_is_looked_up_only_after_the_catalog_shows_the_transaction_that_created_it(string revocation)
     {
         using var server = new PostgreSqlServer("wal_level=logical", "synchronous_standby_names=absent", "synchronous_commit=local");
         using var database = new TestDatabase(
@@ -200,6 +201,8 @@ public sealed class PublicationTests
             server: server
         );
         database.ChangeSource(source => source with { Publication = "theirs" });
+        database.UseNewUser("REPLICATION");
+        database.Query($"GRANT SELECT ON t TO {database.Name}; {revocation}");
         await using var stream = await database.StartAsync();
 
         await stream.RunWithDelayedVisibilityAsync(InsertUnderPartitionName);

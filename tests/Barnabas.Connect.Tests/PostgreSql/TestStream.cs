@@ -88,7 +88,7 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
         using var transaction = _database.Begin($"SET synchronous_commit = on; {sql}");
         var commit = Task.Run(() => transaction.Run("COMMIT"));
         WaitUntil(() =>
-            Table is not null || _database.Query("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT true FROM pg_locks%'") is [_]
+            Table is not null || _database.Query("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT true FROM pg_%'") is [_]
         );
 
         WaitUntil(() => _database.Query("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") is [_]);

@@ -159,10 +159,7 @@ internal sealed class CatalogMonitor(QueryConnection connection, CatalogScope sc
     {
         ILookup<string, StreamedPartition> streamed = scope.Tracker.Image.Streamed.ToLookup(partition => $"{partition.TransactionId}");
         string ids = string.Join(", ", streamed.Select(group => SqlText.Literal(group.Key)));
-        string sql = $"""
-            SELECT id FROM unnest(ARRAY[{ids}]::xid[]) id, pg_current_snapshot() s
-            WHERE age(id) > age(pg_snapshot_xmax(s)::xid) AND NOT EXISTS (SELECT FROM pg_snapshot_xip(s) running WHERE running::xid = id)
-            """;
+        string sql = $"SELECT id FROM unnest(ARRAY[{ids}]::xid[]) id, pg_current_snapshot() s WHERE {SqlText.IsVisible("id", "s")}";
         return streamed.Count == 0 ? [] : [.. (await connection.QueryAsync(sql, cancellationToken)).SelectMany(row => streamed[row[0]])];
     }
 

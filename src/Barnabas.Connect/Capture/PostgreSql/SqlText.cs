@@ -17,4 +17,9 @@ internal static class SqlText
 
     /// <summary>Returns the OID that a decimal text contains.</summary>
     public static uint ParseOid(string text) => uint.Parse(text, provider: null);
+
+    /// <summary>Returns the condition that a snapshot sees a transaction, given expressions for its 32-bit ID and the snapshot.</summary>
+    public static string IsVisible(string id, string snapshot) =>
+        $"age({id}) > age(pg_snapshot_xmax({snapshot})::xid) "
+        + $"AND NOT EXISTS (SELECT FROM pg_snapshot_xip({snapshot}) running WHERE running::xid = {id})";
 }

@@ -20,6 +20,7 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     private readonly Dictionary<uint, Relation?> _relations = [];
     private readonly Dictionary<uint, string> _baseTypes = [];
     private long _invisibleTransaction;
+    private bool? _canReadLocks;
 
     /// <summary>True if records have schemas, which show the defaults of the columns.</summary>
     public bool NeedsDefaults { get; init; }
@@ -131,20 +132,19 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     /// </summary>
     private async Task WaitForCatalogAsync(long transactionId, uint oid, CancellationToken cancellationToken)
     {
-        if (
+        _canReadLocks ??=
             await connection.QueryValueAsync(
                 "SELECT has_table_privilege('pg_locks', 'SELECT') AND has_function_privilege('pg_lock_status()', 'EXECUTE')",
                 cancellationToken
-            ) != "t"
-        )
-        {
-            return;
-        }
+            ) == "t";
 
-        string sql = $"""
-            SELECT true FROM pg_locks own JOIN pg_locks ddl USING (virtualtransaction)
-            WHERE own.transactionid = '{transactionId}' AND own.granted AND ddl.relation = {oid} AND ddl.mode = 'AccessExclusiveLock'
-            """;
+        // Only the locks show that a transaction has not changed the table's definition, which makes the wait unnecessary.
+        string sql = _canReadLocks.Value
+            ? $"""
+                SELECT true FROM pg_locks own JOIN pg_locks ddl USING (virtualtransaction)
+                WHERE own.transactionid = '{transactionId}' AND own.granted AND ddl.relation = {oid} AND ddl.mode = 'AccessExclusiveLock'
+                """
+            : $"SELECT true FROM pg_current_snapshot() s WHERE NOT ({SqlText.IsVisible($"'{transactionId}'::xid", "s")})";
         for (
             int polls = 0;
             transactionId != _invisibleTransaction && await connection.QueryValueAsync(sql, cancellationToken) == "t";
