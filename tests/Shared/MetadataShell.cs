@@ -23,12 +23,10 @@ internal static class MetadataShell
                     .Succeeded()
                     .Text;
             }
-            catch (TimeoutException) when (!hasHung)
+            catch (TimeoutException e) when (!hasHung)
             {
                 hasHung = true;
-                TestContext.Current.TestOutputHelper?.WriteLine(
-                    "flaky: Kafka's metadata shell did not start in time, and was started again"
-                );
+                TestContext.Current.TestOutputHelper?.WriteLine($"flaky: Kafka's metadata shell was started again: {e.Message}");
             }
         }
 

@@ -52,7 +52,7 @@ public interface IDisk
     /// <summary>Returns the entries in ordinal name order. Throws <see cref="IOException"/> if the directory is missing.</summary>
     IReadOnlyList<DiskEntry> List(string path);
 
-    /// <summary>Like <see cref="List(string)"/>, for the matching names. A real disk saves a system call for each other file.</summary>
+    /// <summary>Like <see cref="List(string)"/>, for the matching names. A real disk does not read the sizes of the other files.</summary>
     IReadOnlyList<DiskEntry> List(string path, Predicate<ReadOnlySpan<char>> isRelevant) =>
         [.. List(path).Where(entry => isRelevant(entry.Name))];
 

@@ -27,7 +27,7 @@ public interface IObjectStore : IDisposable
     /// <summary>Returns all objects below a folder, which is empty or ends with a slash.</summary>
     IEnumerable<(string Key, long Length)> List(string folder);
 
-    /// <summary>Like <see cref="List(string)"/>, for the folder's own objects and direct subfolders whose names match.</summary>
+    /// <summary>Like <see cref="List(string)"/>, for the keys whose first name after the folder matches.</summary>
     IEnumerable<(string Key, long Length)> List(string folder, Predicate<ReadOnlySpan<char>> isRelevant) =>
         List(folder).Where(each => isRelevant(each.Key[folder.Length..].Split('/', 2)[0]));
 

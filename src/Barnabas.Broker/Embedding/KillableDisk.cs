@@ -22,6 +22,8 @@ internal sealed class KillableDisk(IDisk disk, NodeLifetime lifetime) : IDisk
 
     public IReadOnlyList<DiskEntry> List(string path) => disk.List(path);
 
+    public IReadOnlyList<DiskEntry> List(string path, Predicate<ReadOnlySpan<char>> isRelevant) => disk.List(path, isRelevant);
+
     public void Rename(string from, string to) => Mutate(() => disk.Rename(from, to));
 
     public void SetReadOnly(string path) => Mutate(() => disk.SetReadOnly(path));

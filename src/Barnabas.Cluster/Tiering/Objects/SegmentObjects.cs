@@ -48,7 +48,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
 
     internal Dictionary<string, long> List(RemotePartition partition) => store.List(GetFolder(partition)).ToDictionary();
 
-    /// <summary>Like <see cref="List"/>, but omits the objects of some segments, which a directory then need not examine.</summary>
+    /// <summary>Like <see cref="List"/>, but omits the objects of some segments. A directory store does not read their sizes.</summary>
     internal Dictionary<string, long> ListExcept(RemotePartition partition, IEnumerable<RemoteSegment> segments)
     {
         var omitted = segments.Select(GetBaseName).ToHashSet().GetAlternateLookup<ReadOnlySpan<char>>();
@@ -140,7 +140,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
             ? (start, id)
             : null;
 
-    /// <summary>Rebuilds the metadata of a segment from its objects, given the result of <see cref="List"/>.</summary>
+    /// <summary>Rebuilds the metadata of a segment from its objects, given a listing that has them.</summary>
     /// <exception cref="MalformedException">The store responds, but the segment is corrupt.</exception>
     internal InspectedSegment Inspect(RemotePartition partition, string manifestKey, Dictionary<string, long> lengths) =>
         Inspect(partition, manifestKey, suffix => lengths.GetValueOrDefault(manifestKey[..^ManifestSuffix.Length] + suffix, -1));
