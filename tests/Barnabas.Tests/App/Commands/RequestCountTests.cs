@@ -153,7 +153,8 @@ public sealed class RequestCountTests : IAsyncDisposable
 
     private async Task StartAsync(params string[] settings)
     {
-        _cluster = await MonitoredCluster.StartAsync(_proxies, settings);
+        // By default, each node may use half of the process's file descriptors, and the brokers of other tests then reject connections.
+        _cluster = await MonitoredCluster.StartAsync(_proxies, [.. settings, "barnabas.log.max.open.files=1000"]);
         await _cluster.Admin.Topics.CreateAsync(new NewTopic("big", PartitionCount, 3));
         await using var producer = new Producer<byte[]?, byte[]>(new ProducerOptions { BootstrapServers = _cluster.Brokers });
         await Task.WhenAll(
