@@ -62,19 +62,29 @@ public sealed class GcTriggerTests
     }
 
     [Fact]
-    public void Survivors_leave_generation_1_once_it_has_reached_its_limit()
+    public void Generation_1_is_collected_once_it_has_reached_its_limit()
     {
         GC.Collect();
-        GcTrigger.Start();
-        var survivors = Enumerable.Range(0, (int)GcTrigger.MaxGeneration1Bytes / 10_000 + 1).Select(_ => new byte[10_000]).ToList();
-        GC.Collect(0);
+        List<byte[]> survivors = [];
+
+        // The runtime need not promote every survivor, for example next to a pinned object.
+        do
+        {
+            GcTrigger.Start();
+            survivors.AddRange(Enumerable.Range(0, (int)GcTrigger.MaxGeneration1Bytes / 10_000 + 1).Select(_ => new byte[10_000]));
+            GC.Collect(0);
+        } while (GC.GetGCMemoryInfo().GenerationInfo[1].SizeAfterBytes < GcTrigger.MaxGeneration1Bytes);
+
+        var before = GC.CollectionCount(1);
         for (long allocated = 0; allocated <= GcTrigger.BudgetBytes; allocated += 10_000)
         {
             GC.KeepAlive(new byte[10_000]);
         }
 
+        // A remaining broker thread may have claimed the collection.
         GcTrigger.CollectIfDue();
-        Assert.Equal(2, GC.GetGeneration(survivors[0]));
+        Polling.Until(() => GC.CollectionCount(1) > before);
+        GC.KeepAlive(survivors);
     }
 
     [Fact]
