@@ -19,7 +19,8 @@ internal sealed class SimInode : SimEntry
     private readonly List<Change> _unsynced = [];
     private byte[] _bytes = [];
     private byte[] _durable = [];
-    private int _length;
+    private int _length,
+        _durableLength;
 
     public int Length => _length;
 
@@ -54,11 +55,12 @@ internal sealed class SimInode : SimEntry
     /// <inheritdoc/>
     public override void Sync()
     {
-        if (_unsynced.Count > 0)
+        foreach (var change in _unsynced)
         {
-            _durable = _bytes.AsSpan(0, _length).ToArray();
-            _unsynced.Clear();
+            Apply(ref _durable, ref _durableLength, change, change.Bytes?.Length ?? 0);
         }
+
+        _unsynced.Clear();
     }
 
     /// <inheritdoc/>
@@ -72,23 +74,25 @@ internal sealed class SimInode : SimEntry
     /// </summary>
     public void LosePower(long firstLost, Randomness random, bool mayPad)
     {
-        var bytes = _durable.AsSpan().ToArray();
-        var length = bytes.Length;
+        if (_unsynced.Count == 0)
+        {
+            return;
+        }
+
         foreach (var change in _unsynced)
         {
             if (change.Number < firstLost)
             {
-                Apply(ref bytes, ref length, change, change.Bytes?.Length ?? 0);
+                Apply(ref _durable, ref _durableLength, change, change.Bytes?.Length ?? 0);
             }
             else if (change.Number == firstLost && change.Bytes is { Length: > 0 })
             {
-                Tear(ref bytes, ref length, change, random, mayPad);
+                Tear(ref _durable, ref _durableLength, change, random, mayPad);
             }
         }
 
-        _bytes = bytes;
-        _length = length;
-        _durable = bytes.AsSpan(0, length).ToArray();
+        _bytes = _durable[.._durableLength];
+        _length = _durableLength;
         _unsynced.Clear();
     }
 
@@ -141,7 +145,7 @@ internal sealed class SimFolder : SimEntry
 {
     private readonly List<(string Name, SimEntry? Node, string? From)> _unsynced = [];
     private SortedDictionary<string, SimEntry> _entries = new(StringComparer.Ordinal);
-    private SortedDictionary<string, SimEntry> _durable = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, SimEntry> _durable = new(StringComparer.Ordinal);
 
     public IEnumerable<KeyValuePair<string, SimEntry>> Entries => _entries;
 
@@ -156,11 +160,8 @@ internal sealed class SimFolder : SimEntry
     /// <inheritdoc/>
     public override void Sync()
     {
-        if (_unsynced.Count > 0)
-        {
-            _durable = new SortedDictionary<string, SimEntry>(_entries, StringComparer.Ordinal);
-            _unsynced.Clear();
-        }
+        _unsynced.ForEach(change => Apply(_durable, change));
+        _unsynced.Clear();
     }
 
     /// <inheritdoc/>
