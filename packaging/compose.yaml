@@ -9,7 +9,7 @@
 name: barnabas
 
 x-node: &node
-  image: barnabas:0.3.0
+  image: barnabas:0.4.0
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

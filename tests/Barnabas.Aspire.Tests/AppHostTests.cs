@@ -97,7 +97,7 @@ public sealed class AppHostTests : IDisposable
         await app.RunAsync().WaitAsync(Polling.Limit);
 
         var kafka = JsonNode.Parse(File.ReadAllText(path))!["resources"]!["kafka"]!;
-        Assert.Equal("registry.example.com/barnabas:0.3.0", (string?)kafka["image"]);
+        Assert.Equal("registry.example.com/barnabas:0.4.0", (string?)kafka["image"]);
         Assert.Equal("{kafka.bindings.tcp.host}:{kafka.bindings.tcp.port}", (string?)kafka["connectionString"]);
         var settings = kafka["env"]!.ToJsonString().Replace((string)kafka["volumes"]![0]!["target"]!, _folder.At("volume"));
         foreach (var (name, binding) in kafka["bindings"]!.AsObject())

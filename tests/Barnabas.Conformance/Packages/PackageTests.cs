@@ -31,7 +31,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     [InlineData("Barnabas.Client.Avro"), InlineData("Barnabas.Client.JsonSchema"), InlineData("Barnabas.Client.Protobuf")]
     public void Package_requires_exactly_its_own_version_of_the_client(string id)
     {
-        using var package = ZipFile.OpenRead(Checkout.At($"artifacts/packages/{id}.0.3.0.nupkg"));
+        using var package = ZipFile.OpenRead(Checkout.At($"artifacts/packages/{id}.0.4.0.nupkg"));
         using var nuspec = package.GetEntry($"{id}.nuspec")!.Open();
         var elements = XDocument.Load(nuspec).Descendants().ToList();
         var version = elements.Single(element => element.Name.LocalName == "version").Value;
@@ -56,7 +56,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
                 <Nullable>enable</Nullable>
               </PropertyGroup>
               <ItemGroup>
-                <PackageReference Include="Barnabas.Embedded" Version="0.3.0" />
+                <PackageReference Include="Barnabas.Embedded" Version="0.4.0" />
                 {string.Concat(from id in dependencies
                                select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
               </ItemGroup>
@@ -110,7 +110,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         var folder = CreateProject("aspire", Program, "Barnabas.Aspire.Hosting", []);
         var manifest = Path.Join(folder, "manifest.json");
         packages.RunDotnet(folder, "run", "--", "--publisher", "manifest", "--output-path", manifest);
-        Assert.Contains("barnabas:0.3.0", File.ReadAllText(manifest));
+        Assert.Contains("barnabas:0.4.0", File.ReadAllText(manifest));
     }
 
     [PeerFact(Need.LongRun)]
@@ -173,7 +173,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
                 <Nullable>enable</Nullable>
               </PropertyGroup>
               <ItemGroup>
-                <PackageReference Include="{package}" Version="0.3.0" />
+                <PackageReference Include="{package}" Version="0.4.0" />
                 {string.Concat(
                 from id in otherPackages
                 select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />"
