@@ -50,6 +50,9 @@ public static class Corpus
             .Select(path => Path.GetFileName(path)[..^Suffix.Length])
             .Order(StringComparer.Ordinal);
 
+    /// <summary>Returns the version of the program that wrote an archive.</summary>
+    public static Version GetVersion(string name) => Version.Parse(name.Split('-')[1]);
+
     /// <summary>Unpacks an archive into an empty folder.</summary>
     public static CorpusEntry Unpack(string name, string folder)
     {

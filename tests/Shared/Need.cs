@@ -128,7 +128,7 @@ public enum Need
 public static class Needs
 {
     /// <summary>The last release, from which clusters must upgrade.</summary>
-    public const string ReleasedCommit = "892a68e1";
+    public const string ReleasedCommit = "5dea5545";
 
     /// <summary>The last release without the shared journal.</summary>
     public const string CommitBeforeJournal = "1210598";

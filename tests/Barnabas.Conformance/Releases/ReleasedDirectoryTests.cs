@@ -14,7 +14,12 @@ namespace Barnabas.Conformance.Releases;
 public sealed class ReleasedDirectoryTests
 {
     private const string ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ",
-        Password = "alice-secret";
+        Password = "alice-secret",
+        SyncedTopic = "orders",
+        UnsyncedTopic = "orders-private";
+
+    // The archives of earlier releases were written without the shared journal.
+    private static readonly Version FirstVersionWithJournals = new(0, 3, 0);
 
     public static TheoryData<string, int, bool> Archives
     {
@@ -38,6 +43,13 @@ public sealed class ReleasedDirectoryTests
             return archives;
         }
     }
+
+    public static TheoryData<string> ArchivesWithJournals =>
+        [
+            .. Corpus.ClusterNames.Where(name =>
+                name.EndsWith("-killed", StringComparison.Ordinal) && Corpus.GetVersion(name) >= FirstVersionWithJournals
+            ),
+        ];
 
     [ProgramTheory, MemberData(nameof(Archives))]
     public async Task Records_offsets_users_ACLs_and_quotas_of_a_release_are_intact(string release, int nodeCount, bool isKilled)
@@ -83,11 +95,43 @@ public sealed class ReleasedDirectoryTests
         }
     }
 
+    [ProgramTheory, MemberData(nameof(ArchivesWithJournals))]
+    public async Task Offline_replay_of_a_released_journal_restores_synced_and_unsynced_topics(string name)
+    {
+        using var folder = new TempFolder();
+        var entry = Corpus.Unpack(name, folder.Path);
+        var directories = Directory.GetDirectories(entry.DataDirectory);
+        foreach (var directory in directories)
+        {
+            var (synced, unsynced) = (GetSegmentBytes(directory, SyncedTopic), GetSegmentBytes(directory, UnsyncedTopic));
+            Command.Run(Checkout.Program, ["log", "replay", directory]).Succeeded();
+            Assert.True(GetSegmentBytes(directory, SyncedTopic) > synced, $"{directory}: no records of {SyncedTopic} were replayed");
+            Assert.True(GetSegmentBytes(directory, UnsyncedTopic) > unsynced, $"{directory}: no records of {UnsyncedTopic} were replayed");
+            Assert.False(Directory.Exists(Path.Combine(directory, "barnabas-journal")));
+        }
+
+        var nodes = Start(directories.Length, entry.DataDirectory, Checkout.Program);
+        try
+        {
+            Assert.Equal(entry.Dump, await DescribeAsync(nodes[0].Bootstrap));
+        }
+        finally
+        {
+            Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    private static long GetSegmentBytes(string directory, string topic) =>
+        Directory
+            .GetDirectories(directory, $"{topic}-?")
+            .SelectMany(partition => new DirectoryInfo(partition).GetFiles("*.log"))
+            .Sum(segment => segment.Length);
+
     // Nothing expires, because the archives are opened with the real clock.
-    private static BrokerProcess[] Start(int nodeCount, string data, string program) =>
+    private static BrokerProcess[] Start(int nodeCount, string data, string program, Dictionary<string, string>? settings = null) =>
         BrokerProcess.StartQuorum(
             nodeCount,
-            new Dictionary<string, string>
+            new Dictionary<string, string>(settings ?? [])
             {
                 ["listeners"] = "USERS://127.0.0.1:0",
                 ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -109,10 +153,25 @@ public sealed class ReleasedDirectoryTests
     private static async Task CreateArchiveAsync(string name, int nodeCount, bool isKilled)
     {
         using var folder = new TempFolder();
-        var nodes = Start(nodeCount, folder.Path, ReleasedProgram.Path);
+
+        // A killed directory then has records that are only in the shared journal.
+        var nodes = Start(
+            nodeCount,
+            folder.Path,
+            ReleasedProgram.Path,
+            new() { ["barnabas.log.journal"] = "on", ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}" }
+        );
         try
         {
             await FillAsync(nodes[0].Bootstrap);
+            foreach (var data in nodes.Select(node => node.DataFolder))
+            {
+                Polling.Until(() => File.Exists(Path.Combine(data, "barnabas-budgets")));
+
+                // Only a replicated partition has the markers of sealed segments.
+                Polling.Until(() => nodeCount == 1 || Directory.GetFiles(data, "sealed.*", SearchOption.AllDirectories).Length > 0);
+            }
+
             var dump = await DescribeAsync(nodes[0].Bootstrap);
             if (isKilled)
             {
@@ -136,8 +195,16 @@ public sealed class ReleasedDirectoryTests
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
         await admin.Topics.CreateAsync([
-            new NewTopic("orders", 3) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "200000" } },
-            new NewTopic("orders-private", 1),
+            new NewTopic(SyncedTopic, 3)
+            {
+                Configs = new Dictionary<string, string>
+                {
+                    ["max.message.bytes"] = "200000",
+                    ["internal.segment.bytes"] = "1024",
+                    ["barnabas.flush.on.ack"] = "true",
+                },
+            },
+            new NewTopic(UnsyncedTopic, 1) { Configs = new Dictionary<string, string> { ["barnabas.flush.on.ack"] = "false" } },
             new NewTopic("deleted", 2),
         ]);
         await admin.Users.SetPasswordAsync("alice", Password);

@@ -156,6 +156,9 @@ public sealed class TieredCorpusTests
             Assert.Equal(ErrorCode.None, transactions.End("committed", committed, commit: true).ErrorCode);
             transactions.WaitUntilSettled("aborted");
             transactions.WaitUntilSettled("committed");
+
+            // The store keeps the objects of a deleted segment for days if they were uploaded before the restart.
+            Polling.Until(() => written.ListOffset(EarliestLocal).Offset >= StartOffset);
         }
 
         broker.Terminate();
@@ -166,11 +169,11 @@ public sealed class TieredCorpusTests
         topic.Produce(5000, Large);
         topic.AwaitOffset(EarliestLocal, LocalStartOffset);
         topic.DeleteRecords(StartOffset);
-        Polling.Until(() => Directory.GetFiles(folder.At("store"), "*.log", SearchOption.AllDirectories).Length == 2);
         ConsumeInGroup(broker, count: 2);
         var backup = Path.Combine(Directory.GetDirectories(folder.At("store/corpus/barnabas/backups"))[0], "brokers/1.v1.json.gz");
         HashSet<DateTime> backupTimes = [];
         Polling.Until(() => backupTimes.Add(File.GetLastWriteTimeUtc(backup)) && backupTimes.Count > 3);
+        Assert.NotEmpty(Directory.GetFiles(folder.At("store/corpus/barnabas/tokens"), "*", SearchOption.AllDirectories));
         List<string> dump = [.. Dump(topic), .. await DumpSchemasAsync()];
         if (name.EndsWith("-killed", StringComparison.Ordinal))
         {
