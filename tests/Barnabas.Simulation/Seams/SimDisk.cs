@@ -5,8 +5,8 @@ namespace Barnabas.Simulation.Seams;
 
 /// <summary>
 /// An in-memory disk. Writes are visible immediately and survive a process crash. A power loss discards unsynced data as the seed picks: a
-/// file's last writes are missing or torn, and a directory's last changes are undone. Owned by the world, and outlives the simulated
-/// process.
+/// file's last writes are missing or torn, or any of its sectors with <see cref="ReordersWrites"/>, and a directory's last changes are
+/// undone. Owned by the world, and outlives the simulated process.
 /// </summary>
 internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows = false) : IDisk
 {
@@ -35,6 +35,21 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
 
     /// <summary>Called with the name and path of every operation. A non-null result fails the operation with that message.</summary>
     public Func<string, string, string?> Fault { get; set; } = (_, _) => null;
+
+    /// <summary>Whether a power loss can keep an unsynced sector and lose an earlier one.</summary>
+    public bool ReordersWrites { get; set; }
+
+    /// <summary>
+    /// Selects the files with dirty pages whose sync fails as on Linux: pages stay readable, also for the next process, but are never
+    /// written, and later syncs succeed. After a <see cref="Fault"/>, in contrast, the next sync writes them.
+    /// </summary>
+    public Func<string, bool> FailsWriteBack { get; set; } = _ => false;
+
+    /// <summary>Whether a write-back has failed since the process started.</summary>
+    public bool HasFailedWriteBack { get; private set; }
+
+    /// <summary>A planted bug: whether <see cref="IDiskFile.DropCachedPages"/> has no effect.</summary>
+    public bool KeepsCachedPages { get; set; }
 
     /// <summary>The current lack of space or descriptors, or null. It does not affect a checker.</summary>
     public DiskShortage? Shortage
@@ -79,7 +94,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
     /// <summary>Makes everything durable.</summary>
     public void SyncAll() => _root.SyncAll();
 
-    /// <summary>Evicts all files from the page cache.</summary>
+    /// <summary>Evicts the clean pages of all files from the page cache, and makes the others look evicted.</summary>
     public void EvictAll() => Evict(_root);
 
     /// <summary>Applies the writes that a planted bug delayed.</summary>
@@ -98,10 +113,11 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         _epoch++;
         DelayedWrites.Clear();
         HasCrashed = false;
+        HasFailedWriteBack = false;
         CrashAtOperation = long.MaxValue;
         if (isPowerLoss)
         {
-            _root.LosePower(random);
+            _root.LosePower(random, ReordersWrites);
         }
     }
 
@@ -328,6 +344,26 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         }
     }
 
+    /// <summary>Syncs a file or a directory. Returns false if the write-back fails.</summary>
+    internal bool TrySync(SimEntry entry, string path)
+    {
+        if (entry is SimInode { IsDirty: true } file && FailsWriteBack(path))
+        {
+            HasFailedWriteBack = true;
+            file.FailSync(random, Operations);
+            return false;
+        }
+
+        if (!SkipsSync(path))
+        {
+            entry.Sync();
+        }
+
+        return true;
+    }
+
+    internal static IOException CreateSyncException(string path) => new($"fsync {path}: EIO (Input/output error)", 5);
+
     internal void DelayWrite(Action write) => DelayedWrites.Add(write);
 
     internal long NowMs => clock.WallMs;
@@ -340,6 +376,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         {
             if (entry is SimInode file)
             {
+                file.DropCleanPages();
                 file.Pages.Evict(file.Length);
             }
             else
@@ -376,20 +413,18 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
             ? name
             : folder.Entries.FirstOrDefault(entry => entry.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Key ?? name;
 
-    private void SyncTree(SimEntry entry, string path)
+    private bool TrySyncTree(SimEntry entry, string path)
     {
+        var isSynced = true;
         if (entry is SimFolder folder)
         {
             foreach (var (name, child) in folder.Entries)
             {
-                SyncTree(child, $"{path}/{name}");
+                isSynced &= TrySyncTree(child, $"{path}/{name}");
             }
         }
 
-        if (!SkipsSync(path))
-        {
-            entry.Sync();
-        }
+        return TrySync(entry, path) && isSynced;
     }
 
     /// <summary>The whole disk. Valid until the process that opened it exits.</summary>
@@ -399,7 +434,10 @@ internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows 
         {
             disk.CheckEpoch(epoch);
             disk.Begin("fsync", path);
-            disk.SyncTree(disk._root, "");
+            if (!disk.TrySyncTree(disk._root, ""))
+            {
+                throw CreateSyncException(path);
+            }
         }
 
         public void Dispose() { }

@@ -22,7 +22,7 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
         return count;
     }
 
-    /// <inheritdoc/>
+    /// <summary>Loads no page. As on Linux, it returns the contents of a page that is cached, even if the disk lacks them.</summary>
     public int ReadUncached(Span<byte> buffer, long position)
     {
         disk.OnUncachedRead(path);
@@ -97,9 +97,18 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     {
         disk.CheckEpoch(epoch);
         disk.Begin("fsync", path);
-        if (!disk.SkipsSync(path))
+        if (!disk.TrySync(inode, path))
         {
-            inode.Sync();
+            throw SimDisk.CreateSyncException(path);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void DropCachedPages()
+    {
+        if (!disk.KeepsCachedPages)
+        {
+            inode.DropCleanPages();
         }
     }
 

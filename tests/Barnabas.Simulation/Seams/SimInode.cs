@@ -1,22 +1,19 @@
 using Barnabas.Base.Seams;
-using Barnabas.Log.Journal;
 
 namespace Barnabas.Simulation.Seams;
 
-/// <summary>A file or a directory.</summary>
-internal abstract class SimEntry
-{
-    /// <summary>Makes the entry and everything below it durable.</summary>
-    public abstract void SyncAll();
-
-    /// <summary>Makes a file's contents or a directory's entries durable.</summary>
-    public abstract void Sync();
-}
-
-/// <summary>A file's visible contents, its durable contents, and the ordered unsynced changes between them.</summary>
+/// <summary>
+/// A file's visible contents, its durable contents, and the ordered unsynced changes between them. A page is as large as a sector. Owned by
+/// the simulator's thread.
+/// </summary>
 internal sealed class SimInode : SimEntry
 {
+    private const int PageBytes = SimPageCache.PageBytes;
+    private static readonly double[] LossChances = [0, 0.1, 0.5, 1];
     private readonly List<Change> _unsynced = [];
+
+    // The pages whose write-back has failed. They are clean, so no sync writes them, and only the page cache has their contents.
+    private readonly SortedSet<long> _failed = [];
     private byte[] _bytes = [];
     private byte[] _durable = [];
     private int _length,
@@ -31,6 +28,9 @@ internal sealed class SimInode : SimEntry
 
     public SimPageCache Pages { get; } = new();
 
+    /// <summary>Whether a sync would write something.</summary>
+    public bool IsDirty => _unsynced.Exists(change => change.Bytes is { Length: > 0 });
+
     public int Read(Span<byte> buffer, long position)
     {
         var count = (int)Math.Clamp(_length - position, 0, buffer.Length);
@@ -43,6 +43,12 @@ internal sealed class SimInode : SimEntry
         Pages.Load(position, bytes.Length);
         _unsynced.Add(new Change(number, (int)position, bytes.ToArray()));
         Apply(ref _bytes, ref _length, _unsynced[^1], bytes.Length);
+
+        // A write makes the whole page dirty again.
+        foreach (var page in _failed.Count > 0 && !bytes.IsEmpty ? SimPageCache.GetPages(position, bytes.Length).Where(_failed.Remove) : [])
+        {
+            _unsynced.Add(CopyPage(page, number));
+        }
     }
 
     public void Truncate(long length, long number)
@@ -50,6 +56,7 @@ internal sealed class SimInode : SimEntry
         ReservedLength = 0;
         _unsynced.Add(new Change(number, (int)length, null));
         Apply(ref _bytes, ref _length, _unsynced[^1], 0);
+        _failed.RemoveWhere(page => page * PageBytes >= length);
     }
 
     /// <inheritdoc/>
@@ -66,6 +73,92 @@ internal sealed class SimInode : SimEntry
     /// <inheritdoc/>
     public override void SyncAll() => Sync();
 
+    /// <summary>
+    /// Applies a sync that fails as on Linux. Some or all dirty pages are not written, and all become clean. The file's length is metadata,
+    /// which a later sync still makes durable.
+    /// </summary>
+    public void FailSync(Randomness random, long number)
+    {
+        var dirty = GetDirtyPages();
+        var chance = random.Chance(0.5) ? 1 : 0.5;
+        var surelyFailed = dirty.Count > 0 ? dirty[random.Next(dirty.Count)] : -1;
+        foreach (var truncation in _unsynced.Where(change => change.Bytes is null && change.Position < _durableLength))
+        {
+            Resize(ref _durable, ref _durableLength, truncation.Position);
+        }
+
+        _unsynced.Clear();
+        foreach (var page in dirty)
+        {
+            if (page == surelyFailed || random.Chance(chance))
+            {
+                _failed.Add(page);
+            }
+            else if (CopyPage(page, number) is var written)
+            {
+                Apply(ref _durable, ref _durableLength, written, written.Bytes!.Length);
+            }
+        }
+
+        _unsynced.Add(new Change(number, _length, null));
+    }
+
+    /// <summary>Removes the clean pages from the page cache, so that reads return what the disk has there.</summary>
+    public void DropCleanPages()
+    {
+        foreach (var start in _failed.Select(page => (int)page * PageBytes))
+        {
+            var page = _bytes.AsSpan(start, Math.Min(PageBytes, _length - start));
+            page.Clear();
+            _durable.AsSpan(Math.Min(start, _durableLength), Math.Clamp(_durableLength - start, 0, page.Length)).CopyTo(page);
+        }
+
+        _failed.Clear();
+        Pages.Evict(_length);
+        GetDirtyPages().ForEach(page => Pages.Load(page * PageBytes, 1));
+    }
+
+    /// <summary>
+    /// Applies a power loss on a disk that writes in any order. The length is that of any moment since the last sync. Independently, each
+    /// sector has its contents of any such moment, which are zeros if it was never written.
+    /// </summary>
+    public void LosePowerInAnyOrder(Randomness random)
+    {
+        var kept = _unsynced.Count == 0 || random.Chance(0.5) ? _unsynced.Count : random.Next(_unsynced.Count);
+        var chance = _unsynced.Count == 0 ? 0 : LossChances[random.Next(LossChances.Length)];
+        var outdated = new HashSet<long>();
+        foreach (var (index, change) in _unsynced.Index().TakeWhile(each => each.Index < kept || each.Item.Bytes is not null))
+        {
+            if (change.Bytes is null)
+            {
+                Resize(ref _durable, ref _durableLength, change.Position);
+                continue;
+            }
+
+            var end = change.Position + change.Bytes.Length;
+            if (index < kept && change.Bytes.Length > 0)
+            {
+                Resize(ref _durable, ref _durableLength, Math.Max(_durableLength, end));
+            }
+
+            foreach (var page in SimPageCache.GetPages(change.Position, change.Bytes.Length))
+            {
+                var from = Math.Max(change.Position, (int)page * PageBytes);
+                var to = Math.Min(Math.Min(end, _durableLength), ((int)page + 1) * PageBytes);
+                if (outdated.Contains(page) || random.Chance(chance))
+                {
+                    outdated.Add(page);
+                }
+                else if (from < to)
+                {
+                    change.Bytes.AsSpan(from - change.Position, to - from).CopyTo(_durable.AsSpan(from));
+                }
+            }
+        }
+
+        RevertToDurable();
+    }
+
     /// <summary>Adds the sequence numbers of the unsynced changes to the list.</summary>
     public void AddUnsynced(List<long> numbers) => numbers.AddRange(_unsynced.Select(change => change.Number));
 
@@ -74,11 +167,6 @@ internal sealed class SimInode : SimEntry
     /// </summary>
     public void LosePower(long firstLost, Randomness random, bool mayPad)
     {
-        if (_unsynced.Count == 0)
-        {
-            return;
-        }
-
         foreach (var change in _unsynced)
         {
             if (change.Number < firstLost)
@@ -91,10 +179,32 @@ internal sealed class SimInode : SimEntry
             }
         }
 
-        _bytes = _durable[.._durableLength];
-        _length = _durableLength;
-        _unsynced.Clear();
+        RevertToDurable();
     }
+
+    private void RevertToDurable()
+    {
+        if (_unsynced.Count > 0 || _failed.Count > 0)
+        {
+            _bytes = _durable[.._durableLength];
+            _length = _durableLength;
+            _unsynced.Clear();
+            _failed.Clear();
+        }
+    }
+
+    private List<long> GetDirtyPages() =>
+        [
+            .. _unsynced
+                .Where(change => change.Bytes is { Length: > 0 })
+                .SelectMany(change => SimPageCache.GetPages(change.Position, change.Bytes!.Length))
+                .Where(page => page * PageBytes < _length)
+                .Distinct()
+                .Order(),
+        ];
+
+    private Change CopyPage(long page, long number) =>
+        new(number, (int)page * PageBytes, _bytes[((int)page * PageBytes)..Math.Min(_length, ((int)page + 1) * PageBytes)]);
 
     // The last write may be partial, and the file may have grown to its full length with zeros in place of the remainder.
     private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness random, bool mayPad)
@@ -138,91 +248,4 @@ internal sealed class SimInode : SimEntry
 
     /// <summary>A write, or a truncation if there are no bytes. Changes are numbered across the whole disk.</summary>
     private readonly record struct Change(long Number, int Position, byte[]? Bytes);
-}
-
-/// <summary>A directory's visible entries and its durable entries.</summary>
-internal sealed class SimFolder : SimEntry
-{
-    private readonly List<(string Name, SimEntry? Node, string? From)> _unsynced = [];
-    private SortedDictionary<string, SimEntry> _entries = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, SimEntry> _durable = new(StringComparer.Ordinal);
-
-    public IEnumerable<KeyValuePair<string, SimEntry>> Entries => _entries;
-
-    public SimEntry? Find(string name) => _entries.GetValueOrDefault(name);
-
-    /// <summary>Adds or replaces an entry, or removes it if the node is null.</summary>
-    public void Set(string name, SimEntry? node) => Record((name, node, null));
-
-    /// <summary>Renames an entry, replacing any entry with the new name.</summary>
-    public void Rename(string from, string to) => Record((to, _entries[from], from));
-
-    /// <inheritdoc/>
-    public override void Sync()
-    {
-        _unsynced.ForEach(change => Apply(_durable, change));
-        _unsynced.Clear();
-    }
-
-    /// <inheritdoc/>
-    public override void SyncAll()
-    {
-        Sync();
-        foreach (var (_, node) in _entries)
-        {
-            node.SyncAll();
-        }
-    }
-
-    /// <summary>
-    /// Applies a power loss. Keeps a prefix of the directory's changes, and a prefix of the writes across all of its files. Losing an
-    /// earlier write while keeping a later one would be indistinguishable from corruption.
-    /// </summary>
-    public void LosePower(Randomness random, bool mayPad = true)
-    {
-        var kept = random.Next(_unsynced.Count + 1);
-        foreach (var change in _unsynced.Take(kept))
-        {
-            Apply(_durable, change);
-        }
-
-        _unsynced.Clear();
-        _entries = new SortedDictionary<string, SimEntry>(_durable, StringComparer.Ordinal);
-        var numbers = new List<long>();
-        var files = _entries.Values.OfType<SimInode>().ToList();
-        files.ForEach(file => file.AddUnsynced(numbers));
-        numbers.Sort();
-        var at = random.Next(numbers.Count + 1);
-        files.ForEach(file => file.LosePower(at < numbers.Count ? numbers[at] : long.MaxValue, random, mayPad));
-
-        // For the same reason, a segment is not padded with zeros if the shared journal can append later writes to it.
-        var journal = Find(JournalFormat.DirectoryName);
-        foreach (var folder in _entries.Values.OfType<SimFolder>())
-        {
-            folder.LosePower(random, mayPad: journal is null || folder == journal);
-        }
-    }
-
-    private void Record((string Name, SimEntry? Node, string? From) change)
-    {
-        _unsynced.Add(change);
-        Apply(_entries, change);
-    }
-
-    private static void Apply(SortedDictionary<string, SimEntry> entries, (string Name, SimEntry? Node, string? From) change)
-    {
-        if (change.From is not null)
-        {
-            entries.Remove(change.From);
-        }
-
-        if (change.Node is null)
-        {
-            entries.Remove(change.Name);
-        }
-        else
-        {
-            entries[change.Name] = change.Node;
-        }
-    }
 }

@@ -4,7 +4,7 @@ namespace Barnabas.Simulation.Seams;
 internal sealed class SimPageCache
 {
     // Pages are as much smaller than real ones as the simulated segments need to have several.
-    private const int PageBytes = 512;
+    public const int PageBytes = 512;
 
     private readonly HashSet<long> _evicted = [];
 
@@ -22,7 +22,7 @@ internal sealed class SimPageCache
 
     public bool IsResident(long position, long length) => _evicted.Count == 0 || !_evicted.Overlaps(GetPages(position, length));
 
-    private static IEnumerable<long> GetPages(long position, long length)
+    public static IEnumerable<long> GetPages(long position, long length)
     {
         for (var page = position / PageBytes; page * PageBytes < position + length; page++)
         {
