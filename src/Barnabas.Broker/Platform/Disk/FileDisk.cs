@@ -74,6 +74,10 @@ public sealed class FileDisk : IDisk
         {
             FileDiskNative.Rename(from, to);
         }
+        else if (OperatingSystem.IsWindows())
+        {
+            Change("rename", from, p => WindowsRename.Run(p, to, DirectoryExists(p)));
+        }
         else if (DirectoryExists(from))
         {
             try

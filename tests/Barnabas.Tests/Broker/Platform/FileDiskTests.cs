@@ -226,6 +226,33 @@ public sealed unsafe class FileDiskTests : IDisposable
         Assert.Equal(places.Length, places.Select(disk.GetIdentity).Distinct().Count());
     }
 
+    /// <summary>Simulates the Windows call. The flags are MOVEFILE_WRITE_THROUGH (8), and those with which .NET moves a file (3).</summary>
+    [Theory]
+    [InlineData(@"C:\a", false, @"\\?\C:\a", 11), InlineData(@"\\host\share\a", true, @"\\?\UNC\host\share\a", 8)]
+    [InlineData(@"\\?\C:\a", true, @"\\?\C:\a", 8)]
+    public void Rename_on_Windows_is_written_through_and_accepts_long_paths(string path, bool isDirectory, string extended, int flags)
+    {
+        var calls = new List<(string, string, int)>();
+        WindowsRename.Run(path, path + "2", isDirectory, (from, to, passed) =>
+        {
+            calls.Add((from, to, passed));
+            return true;
+        });
+        Assert.Equal([(extended, extended + "2", flags)], calls);
+    }
+
+    [Theory]
+    [InlineData(2, typeof(FileNotFoundException)), InlineData(3, typeof(DirectoryNotFoundException))]
+    [InlineData(5, typeof(DiskAccessException)), InlineData(32, typeof(DiskAccessException)), InlineData(183, typeof(IOException))]
+    public void Failed_rename_on_Windows_throws_the_exception_for_its_error(int error, Type expected) =>
+        Assert.Throws(expected, () =>
+            FileDisk.Guard("rename", @"C:\a", from => WindowsRename.Run(from, @"C:\b", isDirectory: false, (_, _, _) =>
+                {
+                    Marshal.SetLastPInvokeError(error);
+                    return false;
+                }))
+        );
+
     /// <summary>Simulates the macOS calls and their error numbers.</summary>
     [Theory]
     [InlineData(0, 0, true, 0), InlineData(45, 0, true, 1), InlineData(22, 0, true, 1), InlineData(25, 5, false, 1)]
