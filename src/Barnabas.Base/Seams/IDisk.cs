@@ -103,6 +103,12 @@ public interface IDisk
         }
     }
 
+    /// <summary>
+    /// Syncs many directories and all their files by syncing their file systems. Returns false if that is impossible, is not worth it for
+    /// so few, or reports an error, which may be an old one of any file. The caller then syncs each file.
+    /// </summary>
+    bool TrySyncTogether(IReadOnlyCollection<string> directories) => false;
+
     /// <summary>Returns a number that is equal only for paths on the same file system, or 0 if it is unknown.</summary>
     ulong GetFileSystemId(string path) => 0;
 
@@ -210,7 +216,10 @@ public interface IDiskFile : IByteSource, IDisposable
     /// </summary>
     void Prefetch(long position, int length) { }
 
-    /// <summary>Removes the file's synced bytes from the page cache, if the system supports that.</summary>
+    /// <summary>
+    /// Removes the file's clean pages from the page cache, if the system supports that. On Linux, they include the pages of a failed
+    /// write-back, so only after a sync and this call do reads return what is on disk.
+    /// </summary>
     void DropCachedPages() { }
 
     /// <summary>

@@ -65,6 +65,8 @@ internal sealed class KillableDisk(IDisk disk, NodeLifetime lifetime) : IDisk
 
         public void Prefetch(long position, int length) => file.Prefetch(position, length);
 
+        public void DropCachedPages() => file.DropCachedPages();
+
         public bool IsResident(long position, int length) => file.IsResident(position, length);
 
         public void Write(ReadOnlySpan<byte> bytes, long position)

@@ -7,7 +7,8 @@ namespace Barnabas.Cluster.Raft;
 
 /// <summary>
 /// The <c>committed-offset</c> file in the metadata log's directory. Raft does not persist its high watermark, so this file lets a
-/// restarted node reject a leader that lacks committed records. Kafka ignores the file. Stateless; blocks.
+/// restarted node reject a leader that lacks committed records, and distinguish corruption from an incomplete write. Kafka ignores the
+/// file. Stateless; blocks.
 /// </summary>
 public sealed class CommittedOffsetFile(IDisk disk, string directory)
 {

@@ -52,6 +52,9 @@ public sealed class MetadataLog
     /// <summary>The size of the torn tail that was truncated when the log was opened.</summary>
     public long TruncatedBytes { get; }
 
+    /// <summary>The file with the bytes that were truncated after a hole when the log was opened, or null.</summary>
+    public string? SavedTailPath { get; private init; }
+
     /// <summary>The view that other nodes fetch from, which includes uncommitted records. Thread-safe.</summary>
     public LogView View => _log.View;
 
@@ -97,24 +100,31 @@ public sealed class MetadataLog
         long nowMs
     )
     {
-        var opened = PartitionLog.Open(
-            new LogOpenRequest
+        var request = new LogOpenRequest
+        {
+            Disk = disk,
+            DirectoryPath = directory,
+            Partition = new TopicPartition(TopicNames.ClusterMetadata, 0),
+            Config = new LogConfig
             {
-                Disk = disk,
-                DirectoryPath = directory,
-                Partition = new TopicPartition(TopicNames.ClusterMetadata, 0),
-                Config = new LogConfig
-                {
-                    SegmentBytes = config.SegmentBytes,
-                    SegmentMs = config.SegmentMs,
-                    MaxMessageBytes = int.MaxValue,
-                    Cleanup = CleanupPolicy.None,
-                },
-                NowMs = nowMs,
-                LogStartOffset = 0,
-                HighWatermark = snapshot.EndOffset,
-            }
-        );
+                SegmentBytes = config.SegmentBytes,
+                SegmentMs = config.SegmentMs,
+                MaxMessageBytes = int.MaxValue,
+                Cleanup = CleanupPolicy.None,
+            },
+            NowMs = nowMs,
+            LogStartOffset = 0,
+            HighWatermark = snapshot.EndOffset,
+        };
+        var opened = PartitionLog.Open(request);
+        string? savedTailPath = null;
+        if (FindUnflushedHole(disk, opened, snapshot, coveredOffset) is var (baseOffset, position, committedOffset))
+        {
+            opened.Log.Abandon();
+            savedTailPath = UnflushedTail.Save(disk, directory, baseOffset, position, nowMs);
+            opened = PartitionLog.Open(request with { TruncatesAtHole = true, RecoveryPoint = committedOffset });
+        }
+
         var log = opened.Log;
         if (Validate(opened, directory, snapshot, coveredOffset) is { } error)
         {
@@ -127,7 +137,7 @@ public sealed class MetadataLog
             log.TruncateFully(snapshot.EndOffset, nowMs);
         }
 
-        return new MetadataLog(log, opened.Report.BytesTruncated);
+        return new MetadataLog(log, opened.Report.BytesTruncated) { SavedTailPath = savedTailPath };
     }
 
     /// <summary>
@@ -284,6 +294,46 @@ public sealed class MetadataLog
         return plan is null ? null : _log.Delete(plan, nowMs);
     }
 
+    /// <summary>
+    /// Returns where the first damage begins if an incomplete write explains it. That requires a stored committed offset below which the
+    /// log is intact. Any other damage may be in committed records.
+    /// </summary>
+    private static (long BaseOffset, int Position, long CommittedOffset)? FindUnflushedHole(
+        IDisk disk,
+        OpenedLog opened,
+        SnapshotId snapshot,
+        long coveredOffset
+    )
+    {
+        var (view, directory) = (opened.Log.View, opened.Log.DirectoryPath);
+        if (view.LogStartOffset > snapshot.EndOffset || Validate(opened, directory, snapshot, coveredOffset) is null)
+        {
+            return null;
+        }
+
+        var stored = new CommittedOffsetFile(disk, directory).Load(new MetadataLog(opened.Log, 0));
+        var committed = Math.Max(stored, coveredOffset);
+        var range = opened.Report.CorruptRanges.FirstOrDefault(each => each.NextOffset > snapshot.EndOffset);
+        var gapEnd = FindGapEnds(view, snapshot).FirstOrDefault(long.MaxValue);
+        if (stored == 0 || committed > view.LogEndOffset || (range is null && gapEnd == long.MaxValue))
+        {
+            return null;
+        }
+
+        if (range?.FirstOffset < gapEnd)
+        {
+            return range.FirstOffset >= committed && UnflushedTail.IsUnwritten(disk, directory, range)
+                ? (range.SegmentBaseOffset, range.Position, committed)
+                : null;
+        }
+
+        return gapEnd > committed && (committed == snapshot.EndOffset || Has(view, committed - 1)) ? (gapEnd, 0, committed) : null;
+    }
+
+    // Returns the base offsets of the segments whose predecessor ends too early.
+    private static IEnumerable<long> FindGapEnds(LogView view, SnapshotId snapshot) =>
+        view.ListSealedSegments().Select(each => each.EndOffset).Where(end => end > snapshot.EndOffset && !Has(view, end - 1));
+
     /// <summary>Returns why the log is unusable, or null.</summary>
     private static string? Validate(OpenedLog opened, string directory, SnapshotId snapshot, long coveredOffset)
     {
@@ -299,9 +349,7 @@ public sealed class MetadataLog
                 + "cover its records";
         }
 
-        var gapEnds = view.ListSealedSegments()
-            .Select(each => each.EndOffset)
-            .Where(end => end > snapshot.EndOffset && !Has(view, end - 1));
+        var gapEnds = FindGapEnds(view, snapshot);
         return gapEnds.Prepend(view.LogStartOffset).FirstOrDefault(end => end > snapshot.EndOffset, -1) is >= 0 and var gapEnd
             ? $"{directory} lacks records before offset {gapEnd}, because a segment or a snapshot was deleted or shortened"
             : null;

@@ -8,7 +8,9 @@ namespace Barnabas.Log.Directories;
 /// <summary>A partition whose log is to be created.</summary>
 public sealed record NewLog(TopicPartition Partition, Uuid TopicId, LogConfig Config);
 
-/// <summary>Creates partition directories with empty logs. A topic ID is durable before its first segment. Stateless; blocks.</summary>
+/// <summary>
+/// Creates partition directories with empty logs, durably. A topic ID is durable before its first segment. Stateless; blocks.
+/// </summary>
 internal static class LogCreation
 {
     /// <summary>Creates the named directories in a log directory. If it throws, no log stays open, and it may be called again.</summary>
@@ -34,12 +36,15 @@ internal static class LogCreation
                             Config = log.Config,
                             NowMs = nowMs,
                             IsClean = true,
+                            DefersDirectorySync = true,
                             LogStartOffset = startOffset,
                         }
                     )
                 );
             }
 
+            // The shared journal can make records durable without a flush of their log, but its replay creates no segment.
+            disk.SyncAll([], paths);
             return opened;
         }
         catch (IOException e)

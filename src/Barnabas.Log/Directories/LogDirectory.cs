@@ -46,6 +46,7 @@ public sealed class LogDirectory : IDisposable
     private readonly DirectoryLock _lock;
     private readonly bool _isIdNew;
     private readonly IReadOnlyList<PartitionDirectory> _strays;
+    private bool _arePartitionsSynced;
 
     private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId, Action<int, Action<int>>? forEach)
     {
@@ -197,6 +198,7 @@ public sealed class LogDirectory : IDisposable
     public static void Format(IDisk disk, string path, MetaProperties meta)
     {
         disk.CreateDirectory(path);
+        ParentDirectories.Sync(disk, path);
         meta.Write(disk, path);
     }
 
@@ -247,6 +249,19 @@ public sealed class LogDirectory : IDisposable
         }
     }
 
+    /// <summary>
+    /// After a crash, makes the entries of this directory durable, which include the checkpoints that were read. The files of many
+    /// partitions share one sync here, and otherwise each log syncs its own. Call it before the journal is replayed or a log is opened.
+    /// </summary>
+    public void SyncAfterCrash()
+    {
+        if (!WasClean)
+        {
+            _arePartitionsSynced = _disk.TrySyncTogether([.. Partitions.Select(partition => partition.Path)]);
+            _disk.SyncDirectory(Path);
+        }
+    }
+
     /// <summary>Whether a crash has left a shared journal. Blocks.</summary>
     public bool HasJournal => _disk.DirectoryExists(GetPath(JournalFormat.DirectoryName));
 
@@ -282,7 +297,16 @@ public sealed class LogDirectory : IDisposable
     /// point. For <paramref name="canRefetch"/>, see <see cref="LogOpenRequest.TruncatesAtHole"/>.
     /// </summary>
     public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false, bool isReplicated = false) =>
-        OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch, isReplicated);
+        OpenLog(
+            found.Partition,
+            found.Path,
+            config,
+            nowMs,
+            WasClean && found.Partition.Topic != MetadataTopic,
+            canRefetch,
+            isReplicated,
+            _arePartitionsSynced
+        );
 
     /// <summary>Returns the topic ID in a partition's directory, or null if there is none.</summary>
     public Uuid? ReadTopicId(TopicPartition partition) => PartitionMetadataFile.Read(_disk, GetPath(partition.ToString()), out _);
@@ -490,7 +514,8 @@ public sealed class LogDirectory : IDisposable
         long nowMs,
         bool isClean,
         bool canRefetch = false,
-        bool isReplicated = false
+        bool isReplicated = false,
+        bool isSynced = false
     ) =>
         PartitionLog.Open(
             new LogOpenRequest
@@ -501,6 +526,7 @@ public sealed class LogDirectory : IDisposable
                 Config = config,
                 NowMs = nowMs,
                 IsClean = isClean,
+                IsSynced = isSynced,
                 RemovesHoles = partition.Topic != MetadataTopic,
                 TruncatesAtHole = canRefetch,
                 IsReplicated = isReplicated,

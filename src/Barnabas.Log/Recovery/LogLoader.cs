@@ -12,7 +12,8 @@ namespace Barnabas.Log.Recovery;
 
 /// <summary>
 /// Opens the log in one partition directory: completes what a crash interrupted, validates the segments that may be incomplete, and
-/// rebuilds the state derived from them. Used once. Owned by the background thread that loads the log.
+/// rebuilds the state derived from them. The log is then durable up to its end offset, with its directory entries. Used once. Owned by the
+/// background thread that loads the log.
 /// </summary>
 internal sealed class LogLoader(LogOpenRequest request)
 {
@@ -36,6 +37,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         _lastGapOffset;
     private bool _isEpochFileTrusted = true;
     private bool _isEpochFileInvalid;
+    private bool _needsDirectorySync = request is { IsClean: false, IsSynced: false };
     private List<SealMarker>? _lostEnd;
 
     internal OpenedLog Load()
@@ -60,6 +62,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var snapshots = ProducerReplay.FindSnapshots(listing);
         _inventory = new SegmentInventory(_directory, listing, baseOffsets);
         _recoveryPoint = Math.Max(request.RecoveryPoint, _inventory.FindFlushedEnd(baseOffsets));
+        SettleUnflushed(baseOffsets);
         LoadEpochs();
         for (var i = 0; i < baseOffsets.Count; i++)
         {
@@ -102,6 +105,7 @@ internal sealed class LogLoader(LogOpenRequest request)
                 _segments.Count == 0 && snapshots.Count == 0
                     ? Truncation.CreateSegment(_disk, _directory, logStart, request.NowMs)
                     : Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
+            _needsDirectorySync |= _segments.Count == 0;
             snapshots.Clear();
             _segments.Clear();
             _segments.Add(newSegment);
@@ -120,6 +124,18 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
 
         return Finish(logStart, snapshots, hadSegments: baseOffsets.Count > 0);
+    }
+
+    // This precedes every read, because the scan of a segment also looks into the later ones.
+    private void SettleUnflushed(List<long> baseOffsets)
+    {
+        for (var i = 0; !request.IsClean && i < baseOffsets.Count; i++)
+        {
+            if (NextBase(baseOffsets, i) > _recoveryPoint)
+            {
+                UnsyncedFiles.Settle(_disk, SegmentNames.GetPath(_directory, baseOffsets[i], SegmentNames.Data), request.IsSynced);
+            }
+        }
     }
 
     // Kafka and earlier releases keep no markers, and an operator may delete them together with the segments.
@@ -201,7 +217,15 @@ internal sealed class LogLoader(LogOpenRequest request)
         FaultPoint.Here("recover.before-producers");
         var lostSnapshots = new LostSnapshots(segments, _scanned, snapshots);
         var producers = LoadProducers(segments, snapshots, lostSnapshots);
+
+        // A snapshot beyond the end must not return after a power failure, when the log has other batches below its offset.
+        _needsDirectorySync |= snapshots.Exists(offset => offset > _logEnd);
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
+        if (_needsDirectorySync && !request.DefersDirectorySync)
+        {
+            _disk.SyncDirectory(_directory);
+        }
+
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
 
         // A follower truncates its log at a doubtful gap, which has no records, so the high watermark must not be inside it.
@@ -421,6 +445,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         {
             // The part of a batch that remains is unreadable, and would stop readers even if every replica turns out to lack that batch.
             lease.Data.Truncate(scan.ValidBytes);
+            lease.Data.Sync();
         }
 
         if (isShortened || (segment.CorruptRanges is null && (request.IsClean || NextBase(baseOffsets, index) <= _recoveryPoint)))
@@ -450,13 +475,6 @@ internal sealed class LogLoader(LogOpenRequest request)
         if (isTorn)
         {
             _bytesTruncated += fileBytes - scan.ValidBytes;
-
-            // Earlier segments must be durable before this one. Otherwise a power failure could leave a hole.
-            foreach (var earlier in _segments.Where(s => s != segment && _scanned.Contains(s)))
-            {
-                earlier.Lease.Data.Sync();
-            }
-
             FaultPoint.Here("recover.before-cut");
             lease.Data.Truncate(scan.ValidBytes);
 

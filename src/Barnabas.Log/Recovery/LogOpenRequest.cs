@@ -19,6 +19,12 @@ public sealed record LogOpenRequest
     /// <summary>Whether the log directory had a clean shutdown marker.</summary>
     public bool IsClean { get; init; }
 
+    /// <summary>Whether the directory and its files have been synced since their last change, together with those of other logs.</summary>
+    public bool IsSynced { get; init; }
+
+    /// <summary>Whether the caller syncs the directory afterwards, together with those of other new logs.</summary>
+    public bool DefersDirectorySync { get; init; }
+
     /// <summary>The checkpointed offset below which the log is durable, or 0.</summary>
     public long RecoveryPoint { get; init; }
 

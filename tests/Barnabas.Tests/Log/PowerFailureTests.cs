@@ -82,8 +82,9 @@ public sealed class PowerFailureTests : IDisposable
         var changes = new List<string>();
         disk.Before = (operation, path) => changes.Add($"{operation} {Path.GetFileName(path)}");
         Assert.Equal(_batchBytes - 1, fixture.Open().Report.BytesTruncated);
-        string[] expected = [.. new[] { ("sync", 0), ("sync", 10), ("cut", 20), ("sync", 20) }.Select(c => $"{c.Item1} {c.Item2:D20}.log")];
-        Assert.Equal(expected, changes);
+        (string Operation, int BaseOffset)[] expected = [("sync", 0), ("sync", 10), ("sync", 20), ("cut", 20), ("sync", 20)];
+        var directorySync = $"sync-directory {Path.GetFileName(fixture.Directory)}";
+        Assert.Equal([.. expected.Select(change => $"{change.Operation} {change.BaseOffset:D20}.log"), directorySync], changes);
         fixture.Log.Abandon();
     }
 

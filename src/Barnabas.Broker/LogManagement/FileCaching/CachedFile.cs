@@ -81,6 +81,13 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
         pinned.File.Prefetch(position, length);
     }
 
+    /// <inheritdoc/>
+    public void DropCachedPages()
+    {
+        using var pinned = new Pinned(this);
+        pinned.File.DropCachedPages();
+    }
+
     /// <summary>Returns false for a closed file, because opening it may wait for the disk.</summary>
     public bool IsResident(long position, int length)
     {

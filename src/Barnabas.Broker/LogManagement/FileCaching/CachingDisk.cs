@@ -103,6 +103,40 @@ internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = 
     }
 
     /// <inheritdoc/>
+    public bool TrySyncTogether(IReadOnlyCollection<string> directories)
+    {
+        // Each directory has at least one file.
+        if (2 * directories.Count < minSharedSync)
+        {
+            return false;
+        }
+
+        try
+        {
+            foreach (var directory in directories.DistinctBy(disk.GetFileSystemId))
+            {
+                // Linux also reports an error from before the file system was opened, which must not fail the shared syncs for good.
+                using var fileSystem = disk.OpenFileSystem(directory);
+                if (fileSystem is null)
+                {
+                    return false;
+                }
+
+                fileSystem.Sync();
+            }
+
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <inheritdoc/>
+    public ulong GetFileSystemId(string path) => disk.GetFileSystemId(path);
+
+    /// <inheritdoc/>
     public void Rename(string from, string to)
     {
         if (FindFolder(GetKey(from)) is { } renamed)

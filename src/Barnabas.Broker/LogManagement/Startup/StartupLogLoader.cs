@@ -148,6 +148,7 @@ internal sealed class StartupLogLoader(
             try
             {
                 directory.Files.ClearCleanShutdown();
+                directory.Files.SyncAfterCrash();
                 ReplayJournal(directory.Files);
             }
             catch (IOException e)

@@ -41,6 +41,13 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
         return call.File.ReadUncached(buffer, position);
     }
 
+    /// <inheritdoc/>
+    public void DropCachedPages()
+    {
+        using var call = new Call(this);
+        call.File.DropCachedPages();
+    }
+
     /// <summary>Returns false during a rename, because a read would wait for it.</summary>
     public bool IsResident(long position, int length)
     {

@@ -144,7 +144,7 @@ internal static unsafe partial class PageCache
         }
     }
 
-    /// <summary>Removes the clean pages of a file. A failure is ignored, because it costs only memory.</summary>
+    /// <summary>Removes the clean pages of a file. The call fails only for an invalid descriptor or a pipe.</summary>
     public static void Drop(int descriptor) => _ = Advise(descriptor, 0, 0, DoNotNeed);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]

@@ -82,6 +82,15 @@ internal sealed class PortableDiskFile : IDiskFile
     /// <summary>Does nothing, because .NET has no portable preallocation. A full disk is detected on write.</summary>
     public void Reserve(long length) { }
 
+    /// <summary>Acts only on Linux. The other systems have no such call, and are not known to keep a failed page as clean.</summary>
+    public void DropCachedPages()
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            PageCache.Drop((int)_handle.DangerousGetHandle());
+        }
+    }
+
     public void Sync() => PortableSync.Data(_handle, Path);
 
     public void Dispose()

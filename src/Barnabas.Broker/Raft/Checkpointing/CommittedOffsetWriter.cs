@@ -33,17 +33,11 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
         background.Post(new ActionTask(stopped));
     }
 
-    // A single-node quorum never follows another leader, so it needs no committed offset.
     private void Write()
     {
         var image = context.Publisher.Image;
         var node = context.Node;
-        if (
-            image.EndOffset <= _written
-            || image.EndOffset > node.Raft.StoredOffset
-            || context.HasFailed
-            || !(context.Dependencies.HasPeers || context.HasOtherVoters)
-        )
+        if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || context.HasFailed)
         {
             return;
         }

@@ -54,7 +54,14 @@ public static class MetadataLoader
             CheckNotLost(location, log);
         }
 
-        if (log.TruncatedBytes > 0)
+        if (log.SavedTailPath is { } saved)
+        {
+            location.Report(
+                $"truncated the metadata log in {directory} to offset {log.EndOffset}, because a write that was not flushed is incomplete "
+                    + $"there; the bytes after it are kept in {saved}"
+            );
+        }
+        else if (log.TruncatedBytes > 0)
         {
             location.Report($"truncated {log.TruncatedBytes} bytes of a torn write from the end of the metadata log in {directory}");
         }
@@ -92,6 +99,9 @@ public static class MetadataLoader
 
         var directory = Path.Join(location.LogDirectory, MetadataLog.DirectoryName);
         location.Disk.CreateDirectory(directory);
+
+        // This process or a killed one may have just created the directory. Opening the log syncs its entries, such as the last vote.
+        location.Disk.SyncDirectory(location.LogDirectory);
         var files = new SnapshotFiles(location.Disk, directory);
         files.RemoveParts();
         var snapshots = files.List();

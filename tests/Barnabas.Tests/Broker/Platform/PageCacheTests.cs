@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Embedding;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Shared;
 using Microsoft.Win32.SafeHandles;
@@ -50,6 +52,19 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         AssertMatchesMincore(0, FileBytes);
         AssertMatchesMincore((1 << 20) + 1, 2 << 20);
         Assert.True(_file.IsResident(0, 0));
+    }
+
+    [PeerTheory(Need.Linux), InlineData(false), InlineData(true)]
+    public void Cached_pages_are_dropped_through_the_wrappers_of_a_broker(bool portable)
+    {
+        DropAll();
+        Assert.SkipUnless(CountResidentPages(0, FileBytes) == 0, "needs a file system on a disk");
+        var lifetime = new NodeLifetime(1, new NetworkPartitions([]));
+        using var disk = new CachingDisk(new KillableDisk(new FileDisk(portable), lifetime), capacity: 1);
+        using var file = disk.OpenCached(_path, FileOpen.ReadWrite);
+        file.Read(new byte[FileBytes], 0);
+        file.DropCachedPages();
+        Assert.Equal(0, CountResidentPages(0, FileBytes));
     }
 
     [PeerFact(Need.Linux)]
