@@ -65,7 +65,7 @@ internal sealed class SimFolder : SimEntry
             files.ForEach(file => file.LosePower(at < numbers.Count ? numbers[at] : long.MaxValue, random, mayPad));
         }
 
-        // A disk that keeps the order leaves no hole, so a segment is not padded with zeros if the shared journal can append later writes to it.
+        // A disk that keeps the order leaves no hole, so a segment is not padded if the shared journal can append later writes to it.
         var journal = Find(JournalFormat.DirectoryName);
         foreach (var folder in _entries.Values.OfType<SimFolder>())
         {
