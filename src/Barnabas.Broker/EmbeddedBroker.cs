@@ -160,6 +160,12 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             ["advertised.listeners"] = "PLAINTEXT://127.0.0.1:0",
             ["log.dirs"] = directory,
         };
+        if (options.DataDirectory is null)
+        {
+            // Nothing reads a temporary directory after a power failure.
+            settings["barnabas.flush.on.ack"] = "false";
+        }
+
         foreach (var (key, value) in options.Config)
         {
             settings[key] = value;

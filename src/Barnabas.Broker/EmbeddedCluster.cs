@@ -76,7 +76,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
                 ConfigLoader.Load(
                     new ConfigInputs
                     {
-                        Flags = [.. Defaults, .. options.Config, .. node.Settings],
+                        Flags = [.. Defaults, .. _isTemporary ? TemporaryDefaults : [], .. options.Config, .. node.Settings],
                         Environment = [new("CLUSTER_ID", plan.ClusterId)],
                         IsStrict = true,
                     }
@@ -102,6 +102,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     // Short timeouts let a test observe a failover quickly.
     private static KeyValuePair<string, string>[] Defaults =>
         [new("broker.session.timeout.ms", "3000"), new("broker.heartbeat.interval.ms", "500")];
+
+    // Nothing reads a temporary directory after a power failure.
+    private static KeyValuePair<string, string>[] TemporaryDefaults => [new("barnabas.flush.on.ack", "false")];
 
     /// <summary>Starts a cluster, and returns when every node accepts client requests.</summary>
     /// <param name="nodes">The number of nodes: 1, 3 or 5.</param>

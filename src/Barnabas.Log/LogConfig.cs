@@ -87,10 +87,16 @@ public sealed record LogConfig
     /// <summary><c>barnabas.flush.on.ack</c>: whether acknowledgments wait for a flush.</summary>
     public bool FlushOnAck { get; init; }
 
+    /// <summary>Whether a transaction marker is synced before it counts as stored, even if the topic's records are not.</summary>
+    public bool SyncsMarkers { get; init; }
+
     /// <summary>Returns whether compaction may remove the earlier records of a record's key. Null means always. Thread-safe.</summary>
     public Func<Record, bool>? Supersedes { get; init; }
 
-    /// <summary>Whether a deletion must be on disk before it is acknowledged, because the deleted records must never return.</summary>
+    /// <summary>
+    /// Whether deleted records must never return. Beyond <see cref="StoresLogStart"/>, a deletion then needs <c>min.insync.replicas</c>,
+    /// and a follower that has missed one does not join the ISR.
+    /// </summary>
     public bool NeedsDurableLogStart { get; init; }
 
     /// <summary>The settings of a topic whose oldest records may exist only in tiered storage; otherwise null.</summary>
@@ -119,6 +125,12 @@ public sealed record LogConfig
         FlushOnAck ? 0
         : FlushMessages == long.MaxValue ? long.MaxValue
         : FlushMessages - 1;
+
+    /// <summary>Whether every record is synced before it counts as stored.</summary>
+    public bool SyncsRecords => MaxUnflushedRecords == 0;
+
+    /// <summary>Whether a new log start offset is on disk before it is acknowledged or confirmed to the leader.</summary>
+    public bool StoresLogStart => FlushOnAck || NeedsDurableLogStart;
 
     /// <summary>Returns the settings of a feature, or null if the topic does not use it.</summary>
     public T? FindSettings<T>()

@@ -5,7 +5,6 @@ using Barnabas.Log.Batches;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Flushing;
-using Barnabas.Log.Journal;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Repair;
@@ -26,7 +25,7 @@ namespace Barnabas.Log;
 public sealed class PartitionLog
 {
     /// <summary>The size of this object, for <see cref="CpuCache"/>.</summary>
-    public const int PrefetchBytes = 288;
+    public const int PrefetchBytes = 320;
 
     // The ranges to prefetch. The first three include the objects that their constructors create.
     private const int WriterBytes = 320;
@@ -52,7 +51,12 @@ public sealed class PartitionLog
     private ResumableSteps? _interrupted;
     private LogRepair? _repair;
     private bool _isTiered;
-    private JournalCoverage _journal = new();
+    private UnsyncedRange _unsyncedSegments = new(),
+        _unsyncedEntries = new();
+
+    // The end of the last transaction marker, and the base offset of the last segment whose name is known to be durable.
+    private long _markerEnd,
+        _durableSegment;
     private ProducerReset _reset = new();
 
     internal PartitionLog(LoadedLog loaded)
@@ -71,6 +75,7 @@ public sealed class PartitionLog
         _reset.OnProducersLoaded(_logEnd);
         _backlog = FlushBacklog.FromLoadedLog(loaded);
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
+        _durableSegment = Active.BaseOffset; // Opening a log makes it durable.
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
         FindMissing();
         RefreshView();
@@ -109,16 +114,25 @@ public sealed class PartitionLog
     public long RecoveryPoint { get; private set; }
 
     /// <summary>The offset below which the records survive a power failure, in the log's files or in the shared journal.</summary>
-    public long DurableEndOffset => Math.Max(RecoveryPoint, _journal.SyncedEndOffset);
+    public long DurableEndOffset => Math.Min(_writtenEnd, Math.Min(_unsyncedSegments.StartOffset, _unsyncedEntries.StartOffset));
 
-    /// <summary>Whether a sync of the shared journal makes all written records durable.</summary>
-    public bool IsFlushedByJournalSync => _journal.Covers(DurableEndOffset);
+    /// <summary>Whether some written batches become durable only through <see cref="BeginSync"/> or a flush.</summary>
+    public bool NeedsSegmentSync => !_unsyncedSegments.IsEmpty;
+
+    /// <summary>Whether a transaction marker is at or above <see cref="DurableEndOffset"/>.</summary>
+    public bool HasUnsyncedMarker => DurableEndOffset < _markerEnd;
 
     /// <summary>
-    /// The size of the staged batches, or 0 if the shared journal cannot take them. It never takes the first write of a segment, so that
-    /// replaying it never has to create a file.
+    /// The size of the staged batches, or 0 if the shared journal cannot take them. It takes the first write of a segment only if the
+    /// segment's name is durable, so that replaying it never has to create a file.
     /// </summary>
-    public int JournalableBytes => _writer.JournalableBytes;
+    public int JournalableBytes => Active.SizeBytes > 0 || Active.BaseOffset <= _durableSegment ? _writer.StagedBytesWithoutRoll : 0;
+
+    /// <summary>
+    /// Whether a synced file of the shared journal has entries for the active segment. A replay applies those last, so no unsynced entry
+    /// may follow them.
+    /// </summary>
+    public bool HasSyncedEntries => Active.Lease.Journaled is { HasSyncedEntries: true };
 
     /// <summary>
     /// Whether the shared journal has entries for this log. The log must then not be truncated, nor its directory renamed, because a replay
@@ -388,9 +402,9 @@ public sealed class PartitionLog
 
         Check.That(!_hasFailedWrite);
         _hasFailedWrite = true; // Remains set if the write throws.
-        _journal.OnWritten(_writtenEnd, isDurableEntry: false);
         var bytes = _writer.WriteStaged(Config, tail);
         _hasFailedWrite = false;
+        _unsyncedSegments.Add(_writtenEnd, _logEnd);
         _writtenEnd = _logEnd;
         return bytes;
     }
@@ -401,22 +415,49 @@ public sealed class PartitionLog
     /// <inheritdoc cref="FlushJob.ThrowIfDirectoryIsMissing"/>
     public void ThrowIfDirectoryIsMissing() => FlushJob.ThrowIfDirectoryIsMissing(_disk, DirectoryPath);
 
-    /// <summary>
-    /// Records that the journal was synced after the log ended at this offset, with <see cref="IsFlushedByJournalSync"/>.
-    /// </summary>
+    /// <summary>Records that the shared journal has synced this log's entries below an offset.</summary>
     public void OnJournalSynced(long endOffset)
     {
         Check.That(endOffset <= _writtenEnd);
-        _journal.OnSynced(endOffset);
+        _unsyncedEntries.OnSynced(endOffset);
     }
 
-    /// <summary>Counts the staged batches as written, because the shared journal has them.</summary>
-    internal void OnJournaled(bool isDurable)
+    /// <summary>Makes the entries that wait for the shared journal wait for <see cref="BeginSync"/> instead.</summary>
+    public void StopAwaitingJournal()
+    {
+        _unsyncedSegments.Add(_unsyncedEntries.StartOffset, _writtenEnd);
+        _unsyncedEntries = new();
+    }
+
+    /// <summary>Counts the staged batches as written, because the shared journal has them, or will have them with its next sync.</summary>
+    internal void OnJournaled(bool isSynced)
     {
         Check.That(!_hasFailedWrite);
         _writer.OnJournaled(Config);
-        _journal.OnWritten(_writtenEnd, isDurable);
+        (isSynced ? ref _unsyncedEntries : ref _unsyncedSegments).Add(_writtenEnd, _logEnd);
         _writtenEnd = _logEnd;
+    }
+
+    /// <summary>
+    /// Creates a sync of all written batches that are not durable yet. Run it on another thread, then pass it to
+    /// <see cref="CompleteSync"/>. The active segment needs <see cref="WriteBack"/> first.
+    /// </summary>
+    public SegmentSync BeginSync()
+    {
+        Check.That(!HasCachedBytes);
+        var (segments, durableEnd) = (_writer.Segments, DurableEndOffset);
+        var first = Math.Max(0, Array.FindLastIndex(segments, segment => segment.BaseOffset <= durableEnd));
+        return new SegmentSync(segments[first..], syncsDirectory: Active.BaseOffset > _durableSegment, _writtenEnd, _generation);
+    }
+
+    /// <summary>Advances <see cref="DurableEndOffset"/> after a sync has run, unless a truncation has removed any of its records.</summary>
+    public void CompleteSync(SegmentSync sync)
+    {
+        if (sync.Generation.FindLowestTruncation(_generation) >= sync.EndOffset)
+        {
+            OnSegmentsSynced(sync.EndOffset);
+            _durableSegment = Math.Min(Active.BaseOffset, Math.Max(_durableSegment, sync.Last.BaseOffset));
+        }
     }
 
     /// <summary>
@@ -552,6 +593,7 @@ public sealed class PartitionLog
         if (job.Generation!.FindLowestTruncation(_generation) >= job.EndOffset)
         {
             RecoveryPoint = Math.Max(RecoveryPoint, job.EndOffset);
+            OnSegmentsSynced(job.EndOffset);
         }
     }
 
@@ -772,8 +814,15 @@ public sealed class PartitionLog
         return sizeBytes > Config.SegmentBytes ? ErrorCode.RecordListTooLarge : ErrorCode.None;
     }
 
+    private void OnSegmentsSynced(long endOffset)
+    {
+        _unsyncedSegments.OnSynced(endOffset);
+        _unsyncedEntries.OnSynced(endOffset);
+    }
+
     private void UpdateProducerState(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
     {
+        _markerEnd = header.IsControl ? _logEnd : _markerEnd;
         if (_producers.Update(header, batch, baseOffset, timestampMs) is { } aborted)
         {
             _writer.StageAborted(aborted);
@@ -860,7 +909,10 @@ public sealed class PartitionLog
         _logStart = Math.Min(_logStart, logEnd);
         _highWatermark = Math.Min(_highWatermark, logEnd);
         RecoveryPoint = Math.Min(RecoveryPoint, logEnd);
-        _journal.OnTruncated(logEnd);
+        _unsyncedSegments.OnTruncated(logEnd);
+        _unsyncedEntries.OnTruncated(logEnd);
+        _markerEnd = Math.Min(_markerEnd, logEnd);
+        _durableSegment = Math.Min(_durableSegment, Active.BaseOffset);
         _epochs = epochs;
     }
 

@@ -200,6 +200,9 @@ public sealed class CrossDeviceException : IOException
 /// <summary>An open file. Reads and writes take explicit positions, so many threads can read while the owner appends.</summary>
 public interface IDiskFile : IByteSource, IDisposable
 {
+    /// <summary>The largest unit, in bytes, that a disk is assumed to rewrite as a whole.</summary>
+    const int BlockBytes = 4096;
+
     string Path { get; }
 
     long Length { get; }
@@ -240,6 +243,18 @@ public interface IDiskFile : IByteSource, IDisposable
     /// Preallocates space so that writes below <paramref name="length"/> cannot fail on a full disk. The file length is unchanged.
     /// </summary>
     void Reserve(long length);
+
+    /// <summary>
+    /// Starts writing the changed bytes to the disk without waiting for them, if the system supports that. <see cref="Sync"/> reports any
+    /// failure. May block. Thread-safe.
+    /// </summary>
+    void StartWriteOut() { }
+
+    /// <summary>
+    /// Makes later writes go straight to the disk, if the system supports that. They still need <see cref="Sync"/>. Their buffers,
+    /// positions and lengths must be multiples of <see cref="BlockBytes"/>, and the file must not be read. Owner only.
+    /// </summary>
+    void BypassCache() { }
 
     /// <summary>Calls fdatasync. Never retry after a failure: the file cannot be trusted, and the directory must go offline.</summary>
     void Sync();

@@ -27,7 +27,7 @@ internal sealed class DirectoryMaintenance
         ReplicaDirectory directory,
         LocalReplicas replicas,
         StartupLogLoader loader,
-        Loop loop,
+        (Loop Maintenance, Loop Syncs) loops,
         MaintenanceIntervals times,
         FreeSpaceMonitor space
     )
@@ -40,7 +40,7 @@ internal sealed class DirectoryMaintenance
             GetArriving = () => replicas.Moves.GetArriving(directory),
         };
         Maintenance = new LogMaintenance(
-            loop,
+            loops.Maintenance,
             _replicas,
             times,
             new MaintenanceDisk(
@@ -50,7 +50,8 @@ internal sealed class DirectoryMaintenance
                 _checkpoints.WriteHighWatermarks,
                 _checkpoints.WriteCleanerOffsets,
                 space
-            )
+            ),
+            loops.Syncs
         );
         directory.Shards.SetMaintenance(Maintenance);
     }

@@ -239,7 +239,14 @@ internal sealed class LogManager : IMetadataSubscriber
             _dependencies.Clock,
             maxTasksPerTurn: 1
         );
-        return new DirectoryMaintenance(directory, Replicas, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
+        return new DirectoryMaintenance(
+            directory,
+            Replicas,
+            _loader,
+            (loop, CreateDiskLoop("segment syncs", directory)),
+            GetMaintenanceIntervals(config.Broker),
+            space
+        );
     }
 
     private SharedJournal CreateJournal(ReplicaDirectory directory)
@@ -256,8 +263,8 @@ internal sealed class LogManager : IMetadataSubscriber
                 settings,
                 directory.Files,
                 directory.Health,
-                CreateLoop("journal"),
-                CreateLoop("journal deletions"),
+                CreateDiskLoop("journal syncs", directory),
+                CreateDiskLoop("journal checkpoints", directory),
                 _dependencies.Randomness.Split()
             )
             {
@@ -265,9 +272,10 @@ internal sealed class LogManager : IMetadataSubscriber
             },
             directory.Shards.All
         );
-
-        Loop CreateLoop(string name) => new($"{name} {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock);
     }
+
+    private Loop CreateDiskLoop(string name, ReplicaDirectory directory) =>
+        new($"{name} {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock);
 
     private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) =>
         new()

@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Journal;
 
 /// <summary>
-/// Decides for one shard whether the journal saves writes. The journal writes every byte twice, so it pays only if it replaces several
-/// small writes, and if each partition then collects several of them. Owned by the shard's loop.
+/// Decides for one shard whether the journal saves unsynced writes. The journal writes every byte twice, so it pays only if it replaces
+/// several small writes, and if each partition then collects several of them. Owned by the shard's loop.
 /// </summary>
 internal struct JournalPolicy
 {

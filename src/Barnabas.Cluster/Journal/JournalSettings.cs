@@ -6,7 +6,7 @@ public enum JournalMode
     /// <summary>Every batch is written to its segment.</summary>
     Off,
 
-    /// <summary>The journal is used while it saves writes or syncs.</summary>
+    /// <summary>The journal takes the small writes of topics that sync, and those of other topics while it saves writes.</summary>
     Auto,
 
     /// <summary>The journal is used for every batch that it can take.</summary>

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
@@ -5,20 +7,43 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Cluster.Journal;
 
 /// <summary>
-/// The replicas of one shard's turn that wait for the journal's next sync. Owned by the shard until it is posted, then by the journal's
-/// loop until that sync has ended, and then by the shard again.
+/// The entries of one shard's turn that wait for the journal's next sync. Owned by the shard until it is posted, then by the
+/// <see cref="JournalWriter"/> until that sync has ended, and then by the shard again, which reuses it.
 /// </summary>
-internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
+internal sealed class JournalSync(JournalWriter writer, ShardJournal shard) : LoopTask
 {
-    private bool _isSynced;
+    private readonly List<(Replica Replica, long EndOffset, bool ChecksDirectory)> _waiters = [];
+    private byte[] _bytes = [];
+    private (long Generation, bool IsSynced)? _result;
 
-    /// <summary>Each replica, with the offset below which its log is durable after the sync.</summary>
-    public List<(Replica Replica, long EndOffset, bool ChecksDirectory)> Waiters { get; } = [];
+    /// <summary>The size of the entries, in bytes.</summary>
+    public int SizeBytes { get; private set; }
 
-    /// <summary>Returns the task to its shard. Call on the journal's loop.</summary>
-    public void Complete()
+    /// <summary>The entries, one for each call of <see cref="Add"/>.</summary>
+    public ReadOnlySpan<byte> Entries => _bytes.AsSpan(0, SizeBytes);
+
+    /// <summary>Copies an entry that has the last batches of a replica's log.</summary>
+    public void Add(Replica replica, ReadOnlySpan<byte> entry, bool checksDirectory)
     {
-        foreach (var (replica, _, checksDirectory) in Waiters)
+        if (SizeBytes + entry.Length > _bytes.Length)
+        {
+            var larger = ArrayPool<byte>.Shared.Rent(SizeBytes + entry.Length);
+            Entries.CopyTo(larger);
+            ArrayPool<byte>.Shared.Return(_bytes);
+            _bytes = larger;
+        }
+
+        entry.CopyTo(_bytes.AsSpan(SizeBytes));
+        SizeBytes += entry.Length;
+        _waiters.Add((replica, replica.Log.LogEndOffset, checksDirectory));
+    }
+
+    /// <summary>Returns the task to its shard. Call on the writer's loop.</summary>
+    /// <param name="generation">The generation of the file that has, or may have, the entries.</param>
+    /// <param name="isSynced">False if the entries could not be written.</param>
+    public void Complete(long generation, bool isSynced)
+    {
+        foreach (var (replica, _, checksDirectory) in CollectionsMarshal.AsSpan(_waiters))
         {
             if (checksDirectory)
             {
@@ -26,23 +51,29 @@ internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
             }
         }
 
-        _isSynced = true;
-        shard.Post(this);
+        _result = (generation, isSynced);
+        shard.Loop.Post(this);
     }
 
     /// <inheritdoc/>
     public override void Run()
     {
-        if (!_isSynced)
+        if (_result is not var (generation, isSynced))
         {
-            journal.AddToNextSync(this);
+            writer.Add(this);
             return;
         }
 
-        foreach (var (replica, endOffset, _) in Waiters)
+        foreach (var (replica, endOffset, _) in CollectionsMarshal.AsSpan(_waiters))
         {
-            replica.Flushes.OnJournalSynced(endOffset);
+            shard.Buffer.OnEntryWritten(generation);
+            replica.Syncs.OnJournalSyncEnded(endOffset, isSynced);
         }
+
+        shard.OnSyncEnded(this);
+        ArrayPool<byte>.Shared.Return(_bytes);
+        (_bytes, SizeBytes, _result) = ([], 0, null);
+        _waiters.Clear();
     }
 
     // A failure reaches the shard before this task, so the replica does not acknowledge the sync.
@@ -58,7 +89,10 @@ internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
         }
         catch (IOException e)
         {
-            shard.Post(new ActionTask(() => replica.Shard.OnFailure(replica, e)));
+            PostFailure(replica, e);
         }
     }
+
+    private void PostFailure(Replica replica, IOException error) =>
+        shard.Loop.Post(new ActionTask(() => replica.Shard.OnFailure(replica, error)));
 }

@@ -8,15 +8,18 @@ using Barnabas.Log.Journal;
 namespace Barnabas.Cluster.Journal;
 
 /// <summary>
-/// One shard's part of the shared journal: it writes a turn's batches as one frame, and holds the shard's cache. Whatever it leaves staged,
+/// One shard's part of the shared journal: it turns staged batches into entries, and holds the shard's cache. Whatever it leaves staged,
 /// the replica writes to its segment. Owned by the shard's loop.
 /// </summary>
 internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 {
     private const long RetryUs = 500_000;
+    private const int MaxIdleSyncs = 4;
+    private readonly Stack<JournalSync> _idleSyncs = [];
     private JournalBuffer? _buffer;
     private JournalPolicy _policy;
     private JournalSync? _sync;
+    private int _syncingBytes;
     private bool _isInUse;
 
     public SharedJournal Shared => journal;
@@ -26,71 +29,114 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     /// <summary>Whether the shard has ever seen a journal file. Checkpoints skip the other shards. Thread-safe.</summary>
     public bool IsInUse => Volatile.Read(ref _isInUse);
 
+    /// <summary>The cache, which is allocated on first use.</summary>
+    public JournalBuffer Buffer => _buffer ??= new JournalBuffer(journal.Settings.CacheBytes / ShardSet.Count);
+
     private DirectoryHealth Health => shard.Health;
 
-    /// <summary>Writes the staged batches for which the journal pays. Call at the end of a turn, before the replicas write.</summary>
+    /// <summary>
+    /// Writes the small staged batches of topics that do not sync as one frame, if that pays. Call at the end of a turn, before the
+    /// replicas write.
+    /// </summary>
     public void WriteTurn(List<Replica> touched)
     {
         var mode = journal.Settings.GetMode();
+        var isForced = mode == JournalMode.On;
         var isBatching = mode == JournalMode.Auto && touched.Count >= JournalPolicy.MinWritesPerTurn && CountSmallWrites(touched);
-        if (mode == JournalMode.On && touched.Exists(static replica => replica.Log.HasStaged))
+        if (isForced && touched.Exists(static replica => replica.Log is { HasStaged: true, Config.SyncsRecords: false }))
         {
-            journal.Request();
+            journal.Request(JournalKinds.Unsynced);
         }
 
-        if (mode == JournalMode.Off || GetFile() is not { } file)
+        if (mode == JournalMode.Off || !TryUse() || journal.UnsyncedFile is not { } file)
         {
             return;
         }
 
-        var isForced = mode == JournalMode.On;
-        var maxUnflushedBytes =
+        var maxBytes =
             isForced ? JournalPolicy.MaxBytes
             : _policy.IsPaused(Loop.NowUs) ? 0
             : JournalPolicy.SmallBytes;
-        var maxDurableBytes = isForced || journal.SharesSyncs ? JournalPolicy.MaxBytes : 0;
         var hasFrame = false;
         try
         {
             foreach (var replica in touched)
             {
-                var log = replica.Log;
-                var bytes = replica.Failure is null ? replica.Log.JournalableBytes : 0;
-                var isDurable = log.Config.MaxUnflushedRecords != long.MaxValue;
-
                 // A direct write would first write the cached bytes back, so a log that has some stays in the journal.
-                var maxBytes =
-                    isDurable ? maxDurableBytes
-                    : isForced || isBatching || log.HasCachedBytes ? maxUnflushedBytes
-                    : 0;
-                if (bytes > 0 && bytes <= maxBytes)
+                var bytes = GetUnsyncedBytes(replica);
+                if (bytes > 0 && bytes <= maxBytes && (isForced || isBatching || replica.Log.HasCachedBytes))
                 {
-                    hasFrame |= Add(replica, bytes, isDurable, file);
+                    hasFrame |= Add(replica, bytes, file);
                 }
             }
 
             if (hasFrame)
             {
-                Write(file, emptiesCache: false);
+                Write(file);
+                WriteBack(emptiesCache: false);
             }
         }
         catch (IOException e)
         {
-            OnError(e);
+            SharedJournal.Report(Health, e);
         }
     }
 
-    /// <summary>Has the replica's flush completed by the journal's next sync, which must cover its log up to this offset.</summary>
-    public void AwaitSync(Replica replica, long endOffset, bool checksDirectory) =>
-        (_sync ??= new JournalSync(journal, Loop)).Waiters.Add((replica, endOffset, checksDirectory));
+    /// <summary>
+    /// Makes the staged batches of a topic that syncs an entry of the journal's next sync. Returns false if they are still staged, because
+    /// they are large or the journal cannot take them now.
+    /// </summary>
+    public bool TryAddToNextSync(Replica replica)
+    {
+        var bytes = replica.Log.JournalableBytes;
+        if (bytes > JournalPolicy.MaxBytes || journal.Settings.GetMode() == JournalMode.Off)
+        {
+            return false;
+        }
 
-    /// <summary>Requests the sync that this turn's replicas wait for.</summary>
+        // Producers with acks=0 do not wait for syncs, so only this limit keeps a slow disk from filling the memory.
+        journal.Request(JournalKinds.Synced);
+        if (bytes == 0 || !TryUse() || !journal.TakesSyncedEntries || _syncingBytes + bytes > JournalWriter.FullFrameBytes)
+        {
+            return false;
+        }
+
+        try
+        {
+            if (Add(replica, bytes, file: null))
+            {
+                var entry = Buffer.TakeEntry();
+                _syncingBytes += entry.Length;
+                _sync ??= _idleSyncs.TryPop(out var idle) ? idle : new JournalSync(journal.Writer, this);
+                _sync.Add(replica, entry, checksDirectory: replica.Syncs.OnJournalSyncStarted());
+                WriteBack(emptiesCache: false);
+            }
+        }
+        catch (IOException e)
+        {
+            SharedJournal.Report(Health, e);
+        }
+
+        return !replica.Log.HasStaged;
+    }
+
+    /// <summary>Requests the sync of this turn's entries.</summary>
     public void EndTurn()
     {
         if (_sync is { } sync)
         {
             _sync = null;
-            journal.Loop.Post(sync);
+            journal.Writer.Loop.Post(sync);
+        }
+    }
+
+    /// <summary>Takes a task back from the writer.</summary>
+    public void OnSyncEnded(JournalSync sync)
+    {
+        _syncingBytes -= sync.SizeBytes;
+        if (_idleSyncs.Count < MaxIdleSyncs)
+        {
+            _idleSyncs.Push(sync);
         }
     }
 
@@ -104,7 +150,7 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         }
         catch (IOException e)
         {
-            OnError(e);
+            SharedJournal.Report(Health, e);
             return false;
         }
     }
@@ -139,13 +185,13 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
             Health.Fail(SharedJournal.Operation, e);
         }
 
-        done(_buffer?.ListDurableFiles() ?? []);
+        done(_buffer?.ListSyncedFiles() ?? []);
     }
 
-    /// <summary>Forgets the entries of the deleted journal files, and frees the cache if the journal is no longer in use.</summary>
-    public void Release(long lastDeletedNumber)
+    /// <summary>Forgets the entries of the retired journal files, and frees the cache if the journal is no longer in use.</summary>
+    public void Release(long retiredGeneration)
     {
-        _buffer?.Release(lastDeletedNumber);
+        _buffer?.Release(retiredGeneration);
         if (_buffer is { HasFiles: false } && journal.SizeBytes == 0)
         {
             _buffer = null;
@@ -155,15 +201,19 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     /// <summary>Closes the segments that a failed directory's journal still has entries for.</summary>
     public void Abandon() => _buffer?.Abandon();
 
-    // The flag is set before the file is read again, so a checkpoint that replaces this file finds the flag set.
-    private JournalFile? GetFile()
+    // Returns the size of the staged batches if an unsynced frame may take them, and otherwise 0.
+    private static int GetUnsyncedBytes(Replica replica) =>
+        replica is { Failure: null, Log: { Config.SyncsRecords: false, HasSyncedEntries: false } log } ? log.JournalableBytes : 0;
+
+    // The flag is set before the files are read again, so a checkpoint that replaces them finds the flag set.
+    private bool TryUse()
     {
         if (!_isInUse && journal.SizeBytes > 0)
         {
             Interlocked.Exchange(ref _isInUse, true);
         }
 
-        return _isInUse ? journal.GetWritableFile() : null;
+        return _isInUse;
     }
 
     // Returns whether this turn has enough small writes for a frame.
@@ -172,7 +222,7 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         var count = 0;
         foreach (var replica in touched)
         {
-            count += replica.Log.JournalableBytes is > 0 and <= JournalPolicy.SmallBytes ? 1 : 0;
+            count += GetUnsyncedBytes(replica) is > 0 and <= JournalPolicy.SmallBytes ? 1 : 0;
         }
 
         if (count < JournalPolicy.MinWritesPerTurn || _policy.IsPaused(Loop.NowUs))
@@ -182,35 +232,39 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 
         if (_policy.CountWrites(count, Loop.NowUs))
         {
-            journal.Request();
+            journal.Request(JournalKinds.Unsynced);
         }
 
         return true;
     }
 
-    private bool Add(Replica replica, int bytes, bool isDurable, JournalFile file)
+    // A full cache is emptied, after its open frame has been written to the file.
+    private bool Add(Replica replica, int bytes, JournalFile? file)
     {
-        var buffer = _buffer ??= new JournalBuffer(journal.Settings.CacheBytes / ShardSet.Count);
-        if (bytes > buffer.MaxEntryBytes)
+        if (bytes > Buffer.MaxEntryBytes)
         {
             return false;
         }
 
-        if (buffer.TryAdd(replica.Log, replica.TopicId, isDurable))
+        if (Buffer.TryAdd(replica.Log, replica.TopicId))
         {
             return true;
         }
 
-        Write(file, emptiesCache: true);
-        return buffer.TryAdd(replica.Log, replica.TopicId, isDurable);
+        if (file is not null)
+        {
+            Write(file);
+        }
+
+        WriteBack(emptiesCache: true);
+        return Buffer.TryAdd(replica.Log, replica.TopicId);
     }
 
-    private void Write(JournalFile file, bool emptiesCache)
+    private void Write(JournalFile file)
     {
         var startUs = Loop.MeasureUs();
-        Health.RecordWrite(_buffer!.WriteFrame(file), startUs, Loop);
-        journal.OnAppended(file);
-        WriteBack(emptiesCache);
+        Health.RecordWrite(Buffer.WriteFrame(file), startUs, Loop);
+        journal.OnAppended(file.SizeBytes, file);
     }
 
     private void WriteBack(bool emptiesCache)
@@ -223,18 +277,6 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         if (emptiesCache)
         {
             _policy.OnCacheEmptied(_buffer.TakeCounts(), Loop.NowUs);
-        }
-    }
-
-    private void OnError(IOException error)
-    {
-        if (error is ResourceExhaustedException exhausted)
-        {
-            Health.OnResourceExhausted(exhausted);
-        }
-        else
-        {
-            Health.Fail(SharedJournal.Operation, error);
         }
     }
 }

@@ -11,15 +11,15 @@ namespace Barnabas.Cluster.Journal;
 /// <param name="Settings">The journal's settings.</param>
 /// <param name="Files">The log directory.</param>
 /// <param name="Health">The state of its disk.</param>
-/// <param name="Loop">A loop with a dedicated thread, because every durable acknowledgment waits for its syncs.</param>
-/// <param name="Deletions">A loop for the slow end of a checkpoint, which must not delay those syncs.</param>
+/// <param name="Syncs">A loop with a dedicated thread, because acknowledgments wait for its syncs.</param>
+/// <param name="Checkpoints">A loop for all other work, which blocks too, and must not delay those syncs.</param>
 /// <param name="Randomness">Generates the salts of the files.</param>
 public sealed record JournalDependencies(
     JournalSettings Settings,
     LogDirectory Files,
     DirectoryHealth Health,
-    Loop Loop,
-    Loop Deletions,
+    Loop Syncs,
+    Loop Checkpoints,
     Randomness Randomness
 )
 {
@@ -27,73 +27,86 @@ public sealed record JournalDependencies(
     public Func<int> CountPartitions { get; init; } = static () => 0;
 }
 
+/// <summary>The kinds of entries, each of which has its own journal files.</summary>
+[Flags]
+internal enum JournalKinds
+{
+    None = 0,
+    Unsynced = 1,
+    Synced = 2,
+}
+
 /// <summary>
-/// The shared journal of one log directory. It exists on disk only while shards request it. A checkpoint switches the shards to a new file
-/// or to none, has them empty their caches, and deletes the old file. Owned by its loop; the members that shards call are thread-safe.
+/// The shared journal of one log directory. It exists on disk only while shards request it. A checkpoint begins the next generation of
+/// files, has the shards empty their caches, and retires the old files. Owned by the loop of the checkpoints; the members that shards call
+/// are thread-safe.
 /// </summary>
 public sealed class SharedJournal
 {
     /// <summary>Names the journal in the message about a failed directory.</summary>
     internal const string Operation = "the shared journal";
 
-    // The number of concurrent flushes from which one sync of the journal is faster.
-    private const int MinFlushes = 4;
     private const long RetryUs = 500_000;
 
-    // The cached bytes of a partition can need one more block than their size.
-    private const long BlockBytes = 4096;
-
     private readonly JournalDependencies _dependencies;
+    private readonly JournalFiles _files;
     private readonly ShardJournal[] _shards;
-    private readonly List<JournalSync> _syncs = [];
+    private readonly ProcedureSteps _steps;
     private readonly ActionTimer _timer;
     private List<Action> _drainCallbacks = [];
-    private JournalFile? _file,
-        _retiring;
-    private Action? _stopped;
-    private long _lastNumber,
-        _fullNumber,
-        _syncCount,
-        _reservedBytes;
-    private int _isRequested,
-        _isDrainRequested,
-        _flushCount;
+    private JournalFile? _unsynced;
+    private SyncedJournalFile? _synced;
+    private Action? _stopped,
+        _endPause;
+    private long _generation;
+    private int _requested,
+        _isDrainRequested;
     private bool _isCheckpointing,
-        _sharesSyncs,
-        _hasSharedSyncs,
         _isEnding,
-        _hasReserveFile,
         _hasLeftFile;
 
     /// <summary>Creates the journal and attaches it to the directory's shards. Call before the first replica is created.</summary>
     public SharedJournal(JournalDependencies dependencies, IEnumerable<PartitionShard> shards)
     {
         _dependencies = dependencies;
-        _shards = [.. shards.Select(shard => shard.Journal = new ShardJournal(this, shard))];
+        _files = new JournalFiles(dependencies);
+        _steps = new ProcedureSteps(Loop, Post);
         _timer = new ActionTimer(OnTimer);
-        Loop.TurnEnd = Sync;
+        Writer = new JournalWriter(dependencies.Syncs, Health, file => OnAppended(file.SizeBytes, file));
+        _shards = [.. shards.Select(shard => shard.Journal = new ShardJournal(this, shard))];
     }
 
-    /// <summary>The size of the file that takes new batches, or 0 if the journal is not in use. Thread-safe.</summary>
-    public long SizeBytes => Volatile.Read(ref _file)?.SizeBytes ?? 0;
+    /// <summary>The size of the files that take new batches, or 0 if the journal is not in use. Thread-safe.</summary>
+    public long SizeBytes => (Volatile.Read(ref _unsynced)?.SizeBytes ?? 0) + (Volatile.Read(ref _synced)?.SizeBytes ?? 0);
 
     /// <summary>Whether a file could not be deleted, so that it has records for the next startup. Thread-safe.</summary>
     public bool HasLeftFile => Volatile.Read(ref _hasLeftFile);
 
-    /// <summary>The number of syncs that completed flushes so far. Thread-safe.</summary>
-    public long SyncCount => Volatile.Read(ref _syncCount);
+    /// <summary>The number of syncs of entries so far. Thread-safe.</summary>
+    public long SyncCount => Writer.SyncCount;
 
     internal JournalSettings Settings => _dependencies.Settings;
 
-    internal Loop Loop => _dependencies.Loop;
+    internal JournalWriter Writer { get; }
 
-    /// <summary>Whether enough partitions have recently waited for a flush at the same time. Thread-safe.</summary>
-    internal bool SharesSyncs => Volatile.Read(ref _sharesSyncs);
+    internal Loop Loop => _dependencies.Checkpoints;
 
     /// <summary>Whether a checkpoint must fail instead of waiting for disk space. Thread-safe.</summary>
     internal bool IsEnding => Volatile.Read(ref _isEnding);
 
+    /// <summary>The file for unsynced frames, or null. The caller may use it until the end of its turn. Thread-safe.</summary>
+    internal JournalFile? UnsyncedFile => Volatile.Read(ref _unsynced) is { } file && CanGrow(file.SizeBytes) ? file : null;
+
+    /// <summary>Whether the caller may post entries to <see cref="Writer"/> until the end of its turn. Thread-safe.</summary>
+    internal bool TakesSyncedEntries => Volatile.Read(ref _synced) is { } file && CanGrow(file.SizeBytes);
+
     private DirectoryHealth Health => _dependencies.Health;
+
+    private JournalKinds OpenKinds =>
+        (_unsynced is null ? JournalKinds.None : JournalKinds.Unsynced) | (_synced is null ? JournalKinds.None : JournalKinds.Synced);
+
+    private bool IsCheckpointDue =>
+        Volatile.Read(ref _isDrainRequested) == 1 || _drainCallbacks.Count > 0 || _stopped is not null || SizeBytes >= Settings.FileBytes;
 
     /// <summary>Stops checkpoints from waiting for free space, so that they do not block shutdown. Thread-safe.</summary>
     public void StopWaitingForSpace() => Volatile.Write(ref _isEnding, true);
@@ -110,49 +123,50 @@ public sealed class SharedJournal
             Continue();
         });
 
-    /// <summary>
-    /// Returns the file for new frames, or null. The caller may use it until the end of its turn. A nearly full disk has none, because the
-    /// cache must still fit in the segments. Thread-safe.
-    /// </summary>
-    internal JournalFile? GetWritableFile() =>
-        Volatile.Read(ref _file) is { } file
-        && file.SizeBytes < 2 * Settings.FileBytes
-        && Volatile.Read(ref _reservedBytes) > 0
-        && Health.FreeSpace.Has(Settings.CacheBytes)
-            ? file
-            : null;
+    /// <summary>Takes the directory offline after an error of the journal, unless only a resource is exhausted. Thread-safe.</summary>
+    internal static void Report(DirectoryHealth health, IOException error)
+    {
+        if (error is ResourceExhaustedException exhausted)
+        {
+            health.OnResourceExhausted(exhausted);
+        }
+        else
+        {
+            health.Fail(Operation, error);
+        }
+    }
 
     /// <summary>
     /// Frees the reserved space during a checkpoint that has found the disk full, and runs <paramref name="released"/> on the journal's
-    /// loop. The journal then takes no more frames until a later checkpoint has reserved the space again. Thread-safe.
+    /// loop. The journal then takes no more entries until a later checkpoint has reserved the space again. Thread-safe.
     /// </summary>
     internal void UseReserve(Action released) =>
         Post(() =>
         {
-            if (ReleaseReserve())
+            if (_files.ReleaseReserve())
             {
-                // Shards may already have cached bytes for the next file.
+                // Shards may already have cached bytes for the next generation.
                 RequestDrain();
             }
 
             released();
         });
 
-    /// <summary>Opens the journal, or keeps it open past the next checkpoint. Thread-safe.</summary>
-    internal void Request()
+    /// <summary>Opens a file for a kind of entries, or keeps one open past the next checkpoint. Thread-safe.</summary>
+    internal void Request(JournalKinds kind)
     {
-        if (Volatile.Read(ref _isRequested) == 0 && Interlocked.Exchange(ref _isRequested, 1) == 0)
+        if ((Volatile.Read(ref _requested) & (int)kind) == 0 && (Interlocked.Or(ref _requested, (int)kind) & (int)kind) == 0)
         {
             Post(Continue);
         }
     }
 
-    /// <summary>Starts a checkpoint if an append has filled the file. Thread-safe.</summary>
-    internal void OnAppended(JournalFile file)
+    /// <summary>Starts a checkpoint if an append has filled the current file. Thread-safe.</summary>
+    internal void OnAppended(long sizeBytes, object file)
     {
-        if (file.SizeBytes >= Settings.FileBytes && Interlocked.Exchange(ref _fullNumber, file.Number) != file.Number)
+        if (sizeBytes >= Settings.FileBytes && (file == Volatile.Read(ref _unsynced) || file == Volatile.Read(ref _synced)))
         {
-            Post(Continue);
+            RequestDrain();
         }
     }
 
@@ -166,8 +180,8 @@ public sealed class SharedJournal
     }
 
     /// <summary>
-    /// Runs <paramref name="drained"/> on the journal's loop once every entry so far is in its segment and deleted from the journal, or the
-    /// directory has failed. Thread-safe.
+    /// Runs <paramref name="drained"/> on the journal's loop once every entry that was written or posted so far is in its segment and
+    /// retired from the journal, or the directory has failed. Thread-safe.
     /// </summary>
     internal void AfterDrain(Action drained) =>
         Post(() =>
@@ -176,207 +190,207 @@ public sealed class SharedJournal
             Continue();
         });
 
-    /// <summary>
-    /// Counts the flushes of single logs that acknowledgments wait for: 1 at the start of one, -1 at its end. Thread-safe.
-    /// </summary>
-    internal void CountFlush(int change)
-    {
-        if (Interlocked.Add(ref _flushCount, change) >= MinFlushes && !SharesSyncs && Settings.GetMode() == JournalMode.Auto)
-        {
-            Volatile.Write(ref _sharesSyncs, true);
-            Request();
-        }
-    }
+    // A nearly full disk takes no entries, because the cache must still fit in the segments.
+    private bool CanGrow(long sizeBytes) => sizeBytes < 2 * Settings.FileBytes && _files.HasSpace;
 
-    /// <summary>Completes a shard's request with the sync at the end of this turn. Call on the journal's loop.</summary>
-    internal void AddToNextSync(JournalSync sync) => _syncs.Add(sync);
-
-    // Older files need no sync: a checkpoint syncs a file with durable entries before it lets go of it.
-    private void Sync()
-    {
-        if (_syncs.Count == 0)
-        {
-            return;
-        }
-
-        Health.Guard(() =>
-        {
-            _retiring?.Sync();
-            _file?.Sync();
-        });
-        if (Health.Failure is null)
-        {
-            if (_syncs.Sum(sync => sync.Waiters.Count) >= MinFlushes)
-            {
-                _hasSharedSyncs = true;
-                Request();
-            }
-
-            Volatile.Write(ref _syncCount, _syncCount + 1);
-            _syncs.ForEach(sync => sync.Complete());
-        }
-
-        _syncs.Clear();
-    }
+    private JournalKinds GetAllowed(JournalKinds kinds) => IsEnding || Settings.GetMode() == JournalMode.Off ? JournalKinds.None : kinds;
 
     private void OnTimer()
     {
-        Volatile.Write(ref _sharesSyncs, SharesSyncs && _hasSharedSyncs);
-        _hasSharedSyncs = false;
-        var staysOpen = Interlocked.Exchange(ref _isRequested, 0) == 1;
-        if (_file is not null && !_isCheckpointing)
-        {
-            StartCheckpoint(staysOpen);
-        }
-
-        if (_file is not null)
+        if (OpenKinds != JournalKinds.None || _isCheckpointing)
         {
             Loop.Timers.Set(_timer, Loop.DueIn(Settings.CheckpointMs));
         }
+
+        if (!_isCheckpointing && (JournalKinds)Interlocked.Exchange(ref _requested, 0) is var requested && OpenKinds != JournalKinds.None)
+        {
+            _ = CheckpointAsync(requested, isUrgent: IsCheckpointDue);
+        }
     }
 
-    // Takes the next step that is due. Only one checkpoint runs at a time.
+    // Takes the next step that is due. Only one checkpoint runs at a time, and anything that waits for it ends its pauses.
     private void Continue()
     {
+        var missing = GetAllowed((JournalKinds)Volatile.Read(ref _requested) & ~OpenKinds);
         if (_isCheckpointing)
         {
-            return;
-        }
-
-        var isDrainRequested = Interlocked.Exchange(ref _isDrainRequested, 0) == 1;
-        if (_file is not null)
-        {
-            if (isDrainRequested || _drainCallbacks.Count > 0 || _stopped is not null || _file.SizeBytes >= Settings.FileBytes)
+            if (missing != JournalKinds.None || IsCheckpointDue)
             {
-                StartCheckpoint(staysOpen: true);
+                _endPause?.Invoke();
             }
+        }
+        else if (OpenKinds != JournalKinds.None && IsCheckpointDue)
+        {
+            _ = CheckpointAsync(OpenKinds | missing, isUrgent: true);
+        }
+        else if (OpenKinds != JournalKinds.None)
+        {
+            Open(missing);
+        }
+        else
+        {
+            ContinueClosed(missing);
+        }
+    }
 
-            return;
+    private void ContinueClosed(JournalKinds missing)
+    {
+        Volatile.Write(ref _isDrainRequested, 0);
+        TakeDrainCallbacks().ForEach(drained => drained());
+        Open(missing);
+        if (OpenKinds == JournalKinds.None)
+        {
+            _files.ReleaseReserve();
         }
 
-        ReleaseReserve();
-        TakeDrainCallbacks().ForEach(drained => drained());
         if (_stopped is { } stopped)
         {
             _stopped = null;
             Loop.Timers.Cancel(_timer);
             OnShards(shard => shard.Abandon(), stopped);
         }
-        else if (Volatile.Read(ref _isRequested) == 1 && !IsEnding)
+        else if (missing != JournalKinds.None)
         {
-            Volatile.Write(ref _file, TryCreateFile());
-            if (_file is null)
-            {
-                ReleaseReserve();
-            }
-
             Loop.Timers.Set(_timer, Loop.DueIn(Settings.CheckpointMs));
         }
     }
 
-    private JournalFile? TryCreateFile()
+    private void Open(JournalKinds kinds)
     {
-        JournalFile? file = null;
-        var neededBytes = Settings.CacheBytes + (BlockBytes * _dependencies.CountPartitions());
-        var missingBytes = Math.Max(0, neededBytes - _reservedBytes);
-        if (!IsEnding && Settings.GetMode() != JournalMode.Off && Health.FreeSpace.Has(Settings.CacheBytes + missingBytes))
+        if (kinds.HasFlag(JournalKinds.Unsynced))
         {
-            Health.Guard(() =>
-            {
-                if (missingBytes > 0)
-                {
-                    // A failed attempt can leave a part of the space, which must be released too.
-                    _hasReserveFile = true;
-                    _dependencies.Files.JournalReserve.Acquire(neededBytes);
-                    Volatile.Write(ref _reservedBytes, neededBytes);
-                }
-
-                file = _dependencies.Files.CreateJournalFile(++_lastNumber, _dependencies.Randomness.NextUInt64());
-            });
+            Interlocked.Exchange(ref _unsynced, _files.TryCreate(_generation));
         }
 
-        return file;
-    }
-
-    // Returns whether there was a reserve.
-    private bool ReleaseReserve()
-    {
-        if (!_hasReserveFile)
+        if (kinds.HasFlag(JournalKinds.Synced) && _files.TryCreateSynced() is { } file)
         {
-            return false;
+            Writer.Switch(file, _generation, static () => { });
+            Interlocked.Exchange(ref _synced, file);
         }
-
-        _hasReserveFile = false;
-        Volatile.Write(ref _reservedBytes, 0);
-        Health.Guard(_dependencies.Files.JournalReserve.Release);
-        return true;
     }
 
-    // A shard that runs the task below has ended every turn in which it could still see the old file.
-    private void StartCheckpoint(bool staysOpen)
+    private async Procedure CheckpointAsync(JournalKinds nextKinds, bool isUrgent)
     {
-        var old = _file!;
-        var drained = TakeDrainCallbacks();
         _isCheckpointing = true;
-        _retiring = old;
-        Interlocked.Exchange(ref _file, staysOpen ? TryCreateFile() : null);
-        var durable = new List<IDiskFile>?[_shards.Length];
-        OnShards(
-            (shard, done) =>
-                shard.WriteBackAll(files =>
-                {
-                    durable[Array.IndexOf(_shards, shard)] = files;
-                    done();
-                }),
-            () => Post(() => Retire(old, [.. durable.SelectMany(files => files ?? [])], drained))
-        );
-    }
-
-    private void Retire(JournalFile old, List<IDiskFile> durable, List<Action> drained)
-    {
-        if (durable.Count > 0)
+        Volatile.Write(ref _isDrainRequested, 0);
+        var (generation, unsynced, synced, drained) = (_generation++, _unsynced, _synced, TakeDrainCallbacks());
+        await SwitchFilesAsync(GetAllowed(nextKinds));
+        var segments = await WriteBackAsync(isPaced: synced is not null && !isUrgent);
+        if (await TryRetireAsync(unsynced, synced, segments))
         {
-            Health.Guard(old.Sync);
+            await _steps.FromCallback(done => OnShards(shard => shard.Release(generation), done));
         }
 
-        _retiring = null;
-        _dependencies.Deletions.Post(new ActionTask(() => Delete(old, durable, drained)));
-    }
-
-    // Runs on the loop for deletions. The other segments need no sync, because the page cache is all that their topics promise.
-    private void Delete(JournalFile old, List<IDiskFile> durable, List<Action> drained)
-    {
-        try
-        {
-            if (Health.Failure is null)
-            {
-                old.Delete(durable);
-                OnShards(shard => shard.Release(old.Number), () => Post(() => EndCheckpoint(drained)));
-                return;
-            }
-        }
-        catch (ResourceExhaustedException e) when (!IsEnding)
-        {
-            Health.OnResourceExhausted(e);
-            var loop = _dependencies.Deletions;
-            loop.Timers.Set(new ActionTimer(() => Delete(old, durable, drained)), loop.NowUs + RetryUs);
-            return;
-        }
-        catch (IOException e)
-        {
-            Health.Fail(Operation, e);
-        }
-
-        Volatile.Write(ref _hasLeftFile, true);
-        old.Dispose();
-        Post(() => EndCheckpoint(drained));
-    }
-
-    private void EndCheckpoint(List<Action> drained)
-    {
         _isCheckpointing = false;
         drained.ForEach(callback => callback());
         Continue();
+    }
+
+    private async Procedure SwitchFilesAsync(JournalKinds kinds)
+    {
+        Interlocked.Exchange(ref _unsynced, kinds.HasFlag(JournalKinds.Unsynced) ? _files.TryCreate(_generation) : null);
+        var next = kinds.HasFlag(JournalKinds.Synced) ? _files.TryCreateSynced() : null;
+        if (next is null && Interlocked.Exchange(ref _synced, null) is null)
+        {
+            return;
+        }
+
+        if (next is null)
+        {
+            // The writer must get the last entries while it still has a file.
+            await _steps.FromCallback(done => OnShards(shard => shard.EndTurn(), done));
+        }
+
+        await _steps.FromCallback(done => Writer.Switch(next, _generation, done));
+        Interlocked.Exchange(ref _synced, next);
+    }
+
+    // A shard that runs its task has ended every turn in which it could still see the old files. The pauses spread the disk's work over
+    // half an interval, so that the syncs for acknowledgments do not queue behind it.
+    private async Procedure<List<IDiskFile>> WriteBackAsync(bool isPaced)
+    {
+        var segments = new List<IDiskFile>();
+        var steps = new List<Procedure>();
+        foreach (var shard in _shards.Where(shard => shard.IsInUse).ToList())
+        {
+            isPaced = isPaced && (steps.Count == 0 || await PauseAsync(Settings.CheckpointMs * 1000 / 2 / ShardSet.Count));
+            steps.Add(WriteBackAsync(shard, segments));
+        }
+
+        await Procedure.WhenAll(steps);
+        return segments;
+    }
+
+    private async Procedure WriteBackAsync(ShardJournal shard, List<IDiskFile> segments)
+    {
+        var files = await _steps.FromCallback<List<IDiskFile>>(done => shard.Loop.Post(new ActionTask(() => shard.WriteBackAll(done))));
+        files.ForEach(file => file.StartWriteOut());
+        segments.AddRange(files);
+    }
+
+    // Returns false if something waits for the checkpoint.
+    private Procedure<bool> PauseAsync(long pauseUs) =>
+        _steps.FromCallback<bool>(done =>
+        {
+            var timer = new ActionTimer(() => End(true));
+            Loop.Timers.Set(timer, Loop.NowUs + pauseUs);
+            _endPause = () =>
+            {
+                Loop.Timers.Cancel(timer);
+                End(false);
+            };
+            Continue();
+
+            void End(bool hasElapsed)
+            {
+                _endPause = null;
+                done(hasElapsed);
+            }
+        });
+
+    // The segments with only unsynced entries need no sync, because the page cache is all that their topics promise.
+    private async Procedure<bool> TryRetireAsync(JournalFile? unsynced, SyncedJournalFile? synced, List<IDiskFile> segments)
+    {
+        var isRetired =
+            await TryRunAsync(() => _dependencies.Files.Journal.SyncSegments(segments))
+            && (unsynced is null || await TryRunAsync(() => _files.Delete(unsynced, unsynced.Path)))
+            && (
+                synced is null || await TryRunAsync(_synced is null ? () => _files.Delete(synced, synced.Path) : () => _files.Reuse(synced))
+            )
+            && (_synced is not null || await TryRunAsync(_files.DeleteSpare));
+        if (!isRetired)
+        {
+            Volatile.Write(ref _hasLeftFile, true);
+            unsynced?.Dispose();
+            synced?.Dispose();
+            _files.AbandonSpare();
+        }
+
+        return isRetired;
+    }
+
+    // Repeats an operation while it lacks a resource. Returns false if the directory has failed.
+    private async Procedure<bool> TryRunAsync(Action operation)
+    {
+        while (Health.Failure is null)
+        {
+            try
+            {
+                operation();
+                return true;
+            }
+            catch (ResourceExhaustedException e) when (!IsEnding)
+            {
+                Health.OnResourceExhausted(e);
+                await _steps.DelayAsync(RetryUs);
+            }
+            catch (IOException e)
+            {
+                Health.Fail(Operation, e);
+            }
+        }
+
+        return false;
     }
 
     private List<Action> TakeDrainCallbacks()
@@ -387,20 +401,19 @@ public sealed class SharedJournal
     }
 
     private void OnShards(Action<ShardJournal> action, Action done) =>
-        OnShards(
-            (shard, ended) =>
-            {
-                action(shard);
-                ended();
-            },
-            done
-        );
-
-    private void OnShards(Action<ShardJournal, Action> step, Action done) =>
         AsyncSteps.RunConcurrently(
             _shards
                 .Where(shard => shard.IsInUse)
-                .Select<ShardJournal, Action<Action>>(shard => ended => shard.Loop.Post(new ActionTask(() => step(shard, ended)))),
+                .Select<ShardJournal, Action<Action>>(shard =>
+                    ended =>
+                        shard.Loop.Post(
+                            new ActionTask(() =>
+                            {
+                                action(shard);
+                                ended();
+                            })
+                        )
+                ),
             done
         );
 

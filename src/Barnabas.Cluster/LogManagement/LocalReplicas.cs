@@ -269,7 +269,9 @@ public sealed class LocalReplicas
 
     private void ApplyConfigs(MetadataDelta delta, ChangeRound round, List<MissingPartitions> missing)
     {
-        foreach (var resource in delta.ChangedConfigs)
+        // The first request for syncs, and the end of the last, change how all topics store transaction markers.
+        var concernsAll = delta.Before.Configs.RequestsSyncs != delta.After.Configs.RequestsSyncs;
+        foreach (var resource in concernsAll ? [ConfigResource.ClusterDefault] : delta.ChangedConfigs)
         {
             var topics = resource.Kind switch
             {

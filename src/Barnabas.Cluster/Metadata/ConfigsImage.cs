@@ -35,14 +35,22 @@ public sealed class ConfigsImage
     public static readonly ConfigsImage Empty = new(
         PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal),
         ScheduleIndex.Empty,
-        TopicSettingBackups.Empty
+        TopicSettingBackups.Empty,
+        syncRequests: 0
     );
 
     private static readonly PersistentMap<string, string> NoValues = PersistentMap<string, string>.Empty(StringComparer.Ordinal);
     private readonly PersistentMap<string, ConfigImage> _byResource;
+    private readonly int _syncRequests;
 
-    private ConfigsImage(PersistentMap<string, ConfigImage> byResource, ScheduleIndex schedules, TopicSettingBackups backups)
+    private ConfigsImage(
+        PersistentMap<string, ConfigImage> byResource,
+        ScheduleIndex schedules,
+        TopicSettingBackups backups,
+        int syncRequests
+    )
     {
+        _syncRequests = syncRequests;
         _byResource = byResource;
         Schedules = schedules;
         Backups = backups;
@@ -53,6 +61,9 @@ public sealed class ConfigsImage
 
     /// <summary>The backups of topic settings. They are not among the values of <see cref="ConfigResource.ClusterDefault"/>.</summary>
     public TopicSettingBackups Backups { get; }
+
+    /// <summary>Whether the setting of any topic or broker asks for a sync before every acknowledgment.</summary>
+    public bool RequestsSyncs => _syncRequests > 0;
 
     /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>
     public IEnumerable<ConfigImage> All => _byResource.Values;
@@ -115,7 +126,7 @@ public sealed class ConfigsImage
     {
         var resource = topic is null ? null : new ConfigResource(ConfigKind.Topic, topic);
         var configs = resource is not null && Find(resource, key) == Backups.Find(topicId, key) ? With(resource, key, value) : this;
-        return new ConfigsImage(configs._byResource, configs.Schedules, Backups.With(topicId, key, value));
+        return new ConfigsImage(configs._byResource, configs.Schedules, Backups.With(topicId, key, value), configs._syncRequests);
     }
 
     internal ConfigsImage Without(ConfigResource resource) => With(resource, NoValues);
@@ -124,6 +135,13 @@ public sealed class ConfigsImage
         new(
             values.Count == 0 ? _byResource.Remove(resource.Key) : _byResource.Set(resource.Key, new ConfigImage(resource, values)),
             resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules,
-            Backups
+            Backups,
+            _syncRequests - CountSyncRequest(GetValues(resource)) + CountSyncRequest(values)
         );
+
+    private static int CountSyncRequest(PersistentMap<string, string> values) =>
+        (bool.TryParse(values.Find("barnabas.flush.on.ack"), out var syncs) && syncs)
+        || (values.Find("flush.messages") ?? values.Find("log.flush.interval.messages"))?.Trim() == "1"
+            ? 1
+            : 0;
 }

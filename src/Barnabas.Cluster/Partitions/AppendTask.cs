@@ -13,7 +13,8 @@ public sealed class AppendTask : LoopTask
     private PartitionShard? _shard;
     private AppendGroup? _group;
     private int _unacknowledged;
-    private bool _committed;
+    private bool _committed,
+        _isAwaited;
     private long _timeoutUs;
 
     public AppendTask() => _timeout = new AppendTimeout(this);
@@ -29,8 +30,10 @@ public sealed class AppendTask : LoopTask
     /// <param name="committed">True to acknowledge after the high watermark passes (acks=all); false to acknowledge after the
     /// append.</param>
     /// <param name="timeoutMs">The maximum wait for the high watermark.</param>
-    public void Begin(PartitionShard shard, AppendGroup group, bool committed, int timeoutMs)
+    /// <param name="isAwaited">False if no response follows (acks=0), so that the append does not even wait for a sync.</param>
+    public void Begin(PartitionShard shard, AppendGroup group, bool committed, int timeoutMs, bool isAwaited = true)
     {
+        _isAwaited = isAwaited;
         _shard = shard;
         _group = group;
         _committed = committed;
@@ -94,7 +97,8 @@ public sealed class AppendTask : LoopTask
     {
         for (var part = _first; part is not null; part = part.NextInTask)
         {
-            if (part.Error == ErrorCode.None && !part.IsHeld && (_committed || part.Replica!.DelaysAcks) && part.Replica!.Park(part))
+            var waits = _committed || (_isAwaited && part.Replica!.DelaysAcks);
+            if (waits && part.Error == ErrorCode.None && !part.IsHeld && part.Replica!.Park(part))
             {
                 _unacknowledged++;
             }

@@ -14,13 +14,13 @@ internal sealed class DurableLogStart(Replica replica)
     private (long StartOffset, long EndOffset)? _pending;
     private bool _isWriting;
 
-    /// <summary>Whether the current log start offset survives a crash.</summary>
-    public bool IsStored => _storedOffset == replica.View.LogStartOffset;
+    /// <summary>The log start offset that survives a crash. Thread-safe.</summary>
+    public long StoredOffset => Volatile.Read(ref _storedOffset);
 
     /// <summary>Takes the next step at the end of a turn. Returns whether it waits for a flush of the log.</summary>
     public bool Advance()
     {
-        if (_isWriting || (_pending is null && IsStored))
+        if (_isWriting || (_pending is null && _storedOffset == replica.View.LogStartOffset))
         {
             return false;
         }
@@ -45,7 +45,7 @@ internal sealed class DurableLogStart(Replica replica)
             return;
         }
 
-        _storedOffset = _pending!.Value.StartOffset;
+        Volatile.Write(ref _storedOffset, _pending!.Value.StartOffset);
         EndWrite();
     }
 

@@ -74,14 +74,18 @@ public sealed class PartitionShard
         }
     }
 
-    /// <summary>Writes a log's staged batches, and caches them if a fetch session awaits them.</summary>
+    /// <summary>
+    /// Writes a replica's staged batches to the journal's next sync, or else to its log, and then caches them if a fetch session awaits
+    /// them.
+    /// </summary>
     /// <exception cref="IOException">The disk failed or is full.</exception>
-    internal void Write(PartitionLog log, bool isAwaited)
+    internal void Write(Replica replica)
     {
-        if (log.HasStaged)
+        var log = replica.Log;
+        if (log.HasStaged && !(log.Config.SyncsRecords && Journal?.TryAddToNextSync(replica) == true))
         {
             var startUs = Loop.MeasureUs();
-            Health.RecordWrite(log.WriteStaged(isAwaited ? _tail ??= new() : null), startUs, Loop);
+            Health.RecordWrite(log.WriteStaged(replica.Watches.IsAnyArmed ? _tail ??= new() : null), startUs, Loop);
         }
     }
 
@@ -114,7 +118,8 @@ public sealed class PartitionShard
             {
                 if (log.IsInJournal)
                 {
-                    Journal!.Shared.AfterDrain(() => Maintenance.AfterLogRemoved(log, action));
+                    Journal!.EndTurn();
+                    Journal.Shared.AfterDrain(() => Maintenance.AfterLogRemoved(log, action));
                 }
                 else
                 {

@@ -30,7 +30,7 @@ public sealed class Replica
     // The ranges to prefetch: a replica's references, which precede its other fields; the replica with the objects that its constructor
     // creates; and its state.
     private const int ReferenceBytes = 128;
-    private const int BytesWithParts = 784;
+    private const int BytesWithParts = 832;
     private const int StateBytes = 64;
 
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
@@ -72,6 +72,7 @@ public sealed class Replica
         Followers = new FollowerProgress(this);
         Following = new FollowerAppender(this);
         Flushes = new ReplicaFlushes(this);
+        Syncs = new ReplicaSyncs(this);
         _deletions = new ParkedDeletions(this);
         _leader = replaced?._leader ?? new LeaderState();
         _log = log;
@@ -171,6 +172,9 @@ public sealed class Replica
     /// <summary>Schedules flushes and tracks jobs that use the log's files. Use only on the shard.</summary>
     internal ReplicaFlushes Flushes { get; }
 
+    /// <summary>Decides which records are stored. Use only on the shard.</summary>
+    internal ReplicaSyncs Syncs { get; }
+
     /// <summary>What features have attached to this replica. Any thread may look an extension up.</summary>
     public ReplicaExtensions Extensions { get; private set; } = ReplicaExtensions.None;
 
@@ -188,8 +192,8 @@ public sealed class Replica
     // not advance while the ISR is smaller than min.insync.replicas.
     private long AckedEnd =>
         _leader.IsHandingOver
-            ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
-            : Flushes.StoredEndOffset;
+            ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Syncs.StoredEndOffset, _state.Isr))
+            : Syncs.StoredEndOffset;
 
     /// <summary>
     /// Returns None if this replica is the leader; otherwise NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch or
@@ -567,8 +571,9 @@ public sealed class Replica
         var before = _publishedView;
         try
         {
-            Shard.Write(_log, isAwaited: Watches.IsAnyArmed);
+            Shard.Write(this);
             _writtenEnd = _log.LogEndOffset;
+            Syncs.Publish();
             _log.ApplyProducerReset(Shard.Loop.NowWallMs);
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
@@ -594,6 +599,7 @@ public sealed class Replica
         CompleteHandOverIfReplicated();
         _deletions.CompleteReady();
         Flushes.FlushIfNeeded();
+        Syncs.EndTurn();
     }
 
     /// <summary>Completes a flush, which releases the acknowledgements that waited for it.</summary>
@@ -765,6 +771,7 @@ public sealed class Replica
     internal void OnLogTruncated()
     {
         Shard.Loop.CheckOwned();
+        Syncs.Publish();
         OnReadFailed = CreateReadListener(_log.View.Generation);
         _highWatermark = Math.Clamp(_highWatermark, _log.View.LocalLogStartOffset, _log.LogEndOffset);
         if (_log.RecoveryPoint >= _log.LogEndOffset)
@@ -789,7 +796,7 @@ public sealed class Replica
             Shard.Journal!.Shared.RequestDrain();
         }
 
-        return !Flushes.HasJobs && !_log.IsInJournal;
+        return !Flushes.HasJobs && !Syncs.IsRunning && !_log.IsInJournal;
     }
 
     /// <summary>
@@ -981,6 +988,7 @@ public sealed class Replica
         _highWatermark = Math.Clamp(highWatermark, _log.View.LocalLogStartOffset, _log.LogEndOffset);
         _highWatermark = NextHighWatermark();
         _writtenEnd = _log.LogEndOffset;
+        Syncs.Publish();
         _publishedView = _log.Publish(_highWatermark);
         OnReadFailed = CreateReadListener(_publishedView.Generation);
         Extensions = Extensions.WithConfigured(this);
@@ -992,6 +1000,7 @@ public sealed class Replica
     {
         _deletions.Fail(error);
         Flushes.Stop();
+        Syncs.WakeAll();
         CompleteHandOverIfReplicated();
         Extensions.OnFailed(error);
         WakeReaders();
@@ -1011,13 +1020,13 @@ public sealed class Replica
         }
     }
 
-    // On the leader, the high watermark is the lowest log end offset in the ISR, and cannot advance until every ISR member has fetched. On
-    // a follower, it is the leader's high watermark, capped at the follower's log end offset.
+    // On the leader, the high watermark is the lowest stored end offset in the ISR, and cannot advance until every ISR member has fetched.
+    // On a follower, it is the leader's high watermark, capped at the follower's stored end offset.
     private long NextHighWatermark()
     {
         if (!_state.IsLeader)
         {
-            return Math.Max(_highWatermark, Math.Min(Following.HighWatermark, _log.LogEndOffset));
+            return Math.Max(_highWatermark, Math.Min(Following.HighWatermark, Syncs.StoredEndOffset));
         }
 
         if (!_state.HasMinIsr)
@@ -1026,6 +1035,6 @@ public sealed class Replica
             return _highWatermark;
         }
 
-        return Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr));
+        return Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Syncs.StoredEndOffset, _state.Isr));
     }
 }

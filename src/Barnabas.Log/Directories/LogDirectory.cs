@@ -53,6 +53,7 @@ public sealed class LogDirectory : IDisposable
         _disk = disk;
         _lock = directoryLock;
         Path = path;
+        Journal = new JournalDirectory(disk, path);
         JournalReserve = new JournalReserve(disk, path);
         MoveMarker = new MoveMarker(disk);
         Meta = MetaProperties.Read(disk, path)
@@ -289,8 +290,8 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Marks the logs in this directory that a move may have outdated.</summary>
     public MoveMarker MoveMarker { get; }
 
-    /// <summary>Creates an empty file of the shared journal durably.</summary>
-    public JournalFile CreateJournalFile(long number, ulong salt) => JournalFile.Create(_disk, Path, number, salt);
+    /// <summary>Creates and deletes the files of the shared journal.</summary>
+    public JournalDirectory Journal { get; }
 
     /// <summary>
     /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery

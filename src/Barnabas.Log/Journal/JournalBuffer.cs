@@ -11,8 +11,8 @@ namespace Barnabas.Log.Journal;
 internal readonly record struct Extent(int Position, int Offset, int Length, int Previous);
 
 /// <summary>
-/// One shard's memory for the shared journal. The shard builds each frame here, and the frame then stays as the cache of its segments, so
-/// a batch is copied only once. Owned by the shard's loop; other threads read it through a <see cref="JournaledFile"/>.
+/// One shard's memory for the shared journal. The shard builds each entry here, and the entry then stays as the cache of its segment.
+/// Owned by the shard's loop; other threads read it through a <see cref="JournaledFile"/>.
 /// </summary>
 /// <param name="capacityBytes">The size of the buffer, up to <see cref="JournalFormat.MaxFrameBytes"/>.</param>
 public sealed class JournalBuffer(int capacityBytes)
@@ -23,7 +23,8 @@ public sealed class JournalBuffer(int capacityBytes)
     // Enough for a large write. The limit also bounds the extents that a reader visits.
     private const int MaxCachedBytesPerFile = 64 << 10;
 
-    private readonly List<(PartitionLog Log, Extent Extent, bool IsDurable)> _frame = [];
+    private readonly List<(PartitionLog Log, Extent Extent)> _frame = [];
+    private readonly Queue<JournaledFile> _pending = [];
     private readonly List<JournaledFile> _files = [];
     private readonly List<JournaledFile> _largeFiles = [];
     private BytePiece[] _pieces = [];
@@ -48,10 +49,9 @@ public sealed class JournalBuffer(int capacityBytes)
 
     /// <summary>
     /// Copies a log's staged batches into the current frame, without changing the log. Returns false if they do not fit.
-    /// <see cref="PartitionLog.JournalableBytes"/> must be positive. With <paramref name="isDurable"/>, a sync of the journal may count as
-    /// a flush of these batches.
+    /// <see cref="PartitionLog.JournalableBytes"/> must be positive.
     /// </summary>
-    public bool TryAdd(PartitionLog log, Uuid topicId, bool isDurable)
+    public bool TryAdd(PartitionLog log, Uuid topicId)
     {
         if (_frame.Count == 0)
         {
@@ -61,7 +61,7 @@ public sealed class JournalBuffer(int capacityBytes)
 
         var writer = log.Writer;
         var offset = _end + JournalEntry.HeaderBytes;
-        var length = writer.JournalableBytes;
+        var length = log.JournalableBytes;
         if (length >= capacityBytes - offset)
         {
             return false;
@@ -70,7 +70,7 @@ public sealed class JournalBuffer(int capacityBytes)
         var segment = writer.Active;
         new JournalEntry(topicId, log.Partition.Partition, segment.BaseOffset, segment.SizeBytes, length).Write(Bytes.AsSpan(_end));
         writer.CopyStaged(Bytes.AsSpan(offset, length));
-        _frame.Add((log, new Extent(segment.SizeBytes, offset, length, -1), isDurable));
+        _frame.Add((log, new Extent(segment.SizeBytes, offset, length, -1)));
         _end = offset + length;
         return true;
     }
@@ -90,9 +90,9 @@ public sealed class JournalBuffer(int capacityBytes)
         {
             var frame = Bytes.AsSpan(_frameStart..(_end + 1));
             journal.Append(frame);
-            foreach (var (log, extent, isDurable) in _frame)
+            foreach (var (log, extent) in _frame)
             {
-                Cache(log, extent, journal.Number, isDurable);
+                Cache(log, extent, isSynced: false).OnEntryWritten(journal.Generation);
             }
 
             _frameStart += frame.Length;
@@ -104,6 +104,23 @@ public sealed class JournalBuffer(int capacityBytes)
             _frame.Clear();
         }
     }
+
+    /// <summary>
+    /// Takes the only entry of the current frame for a <see cref="SyncedJournalFile"/>, after which its batches count as written. The bytes
+    /// are valid until the next <see cref="TryAdd"/>. <see cref="OnEntryWritten"/> must follow for each entry, in the same order.
+    /// </summary>
+    public ReadOnlySpan<byte> TakeEntry()
+    {
+        Check.That(_frame.Count == 1);
+        var (log, extent) = _frame[0];
+        _frame.Clear();
+        _pending.Enqueue(Cache(log, extent, isSynced: true));
+        _frameStart = _end;
+        return Bytes.AsSpan((extent.Offset - JournalEntry.HeaderBytes).._end);
+    }
+
+    /// <summary>Records the generation of the file that has, or may have, the oldest entry from <see cref="TakeEntry"/>.</summary>
+    public void OnEntryWritten(long generation) => _pending.Dequeue().OnEntryWritten(generation);
 
     /// <summary>
     /// Moves cached bytes to their segments: all of them, or only those that make a large write. Returns their size. No frame may
@@ -132,11 +149,11 @@ public sealed class JournalBuffer(int capacityBytes)
         return counts;
     }
 
-    /// <summary>Returns the files with entries that may count as flushed. They stay open until <see cref="Release"/>.</summary>
-    public List<IDiskFile> ListDurableFiles() => [.. _files.Where(file => file.HasDurableEntries).Select(file => file.Inner)];
+    /// <summary>Returns the files that have synced entries. They stay open until <see cref="Release"/>.</summary>
+    public List<IDiskFile> ListSyncedFiles() => [.. _files.Where(file => file.HasSyncedEntries).Select(file => file.Inner)];
 
-    /// <summary>Releases the segments whose entries were all in the journal's files up to this number, which are now deleted.</summary>
-    public void Release(long lastDeletedNumber) => _files.RemoveAll(file => file.TryDetach(lastDeletedNumber));
+    /// <summary>Releases the segments whose entries were all in the journal's files up to this generation, which are now retired.</summary>
+    public void Release(long retiredGeneration) => _files.RemoveAll(file => file.TryDetach(retiredGeneration));
 
     /// <summary>Closes the segments of a failed directory without writing to them. The journal keeps their bytes.</summary>
     public void Abandon()
@@ -172,7 +189,7 @@ public sealed class JournalBuffer(int capacityBytes)
         _writeBackCount++;
     }
 
-    private void Cache(PartitionLog log, in Extent extent, long journalNumber, bool isDurable)
+    private JournaledFile Cache(PartitionLog log, in Extent extent, bool isSynced)
     {
         var lease = log.Writer.Active.Lease;
         if (lease.Journaled is not { } file)
@@ -184,12 +201,13 @@ public sealed class JournalBuffer(int capacityBytes)
         // A frame never overwrites bytes that are still cached.
         Check.That(_extentCount == 0 || Extents[_extentCount - 1].Offset + Extents[_extentCount - 1].Length <= extent.Offset);
         Extents[_extentCount] = extent with { Previous = file.LastExtent };
-        file.Add(_extentCount++, journalNumber, isDurable);
+        file.Add(_extentCount++, isSynced);
         if (file.CachedBytes >= MaxCachedBytesPerFile)
         {
             _largeFiles.Add(file);
         }
 
-        log.OnJournaled(isDurable);
+        log.OnJournaled(isSynced);
+        return file;
     }
 }

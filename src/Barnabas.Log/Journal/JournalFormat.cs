@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Journal;
 
@@ -44,8 +45,11 @@ public static class JournalFormat
 
     internal const int FileHeaderBytes = 20,
         FrameHeaderBytes = 16,
-        FrameOverheadBytes = FrameHeaderBytes + 1;
-    internal const int Version = 1;
+        FrameOverheadBytes = FrameHeaderBytes + 1,
+        FrameNumberBytes = 8,
+        SyncedHeaderBytes = 2 * IDiskFile.BlockBytes;
+    internal const int UnsyncedVersion = 1,
+        SyncedVersion = 2;
     internal const string Suffix = ".journal";
 
     // A frame never ends in zeros, so that a partial write does not become valid when a later write extends the file.
@@ -59,14 +63,14 @@ public static class JournalFormat
         name.EndsWith(Suffix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(0, name.Length - Suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out _);
 
-    internal static byte[] CreateFileHeader(ulong salt)
+    internal static int RoundUpToBlock(int bytes) => (bytes + IDiskFile.BlockBytes - 1) & -IDiskFile.BlockBytes;
+
+    internal static void WriteFileHeader(Span<byte> header, int version, ulong salt)
     {
-        var header = new byte[FileHeaderBytes];
         Magic.CopyTo(header);
-        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(4), Version);
-        BinaryPrimitives.WriteUInt64BigEndian(header.AsSpan(8), salt);
-        BinaryPrimitives.WriteUInt32BigEndian(header.AsSpan(16), Crc32C.Compute(header.AsSpan(0, 16)));
-        return header;
+        BinaryPrimitives.WriteInt32BigEndian(header[4..], version);
+        BinaryPrimitives.WriteUInt64BigEndian(header[8..], salt);
+        BinaryPrimitives.WriteUInt32BigEndian(header[16..], Crc32C.Compute(header[..16]));
     }
 
     /// <summary>

@@ -1,10 +1,10 @@
+using System.Buffers.Binary;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Journal;
 
 /// <summary>
-/// Reads the valid frames of one journal file. Shards write concurrently, so a crash can leave an incomplete frame before a complete one.
-/// The reader then searches for the file's salt. Owned by the replay; blocks.
+/// Reads the valid frames of one journal file. After invalid bytes, it searches for the file's salt. Owned by the replay; blocks.
 /// </summary>
 internal sealed class JournalReader
 {
@@ -15,18 +15,16 @@ internal sealed class JournalReader
     private byte[] _window = [];
     private int _windowLength;
     private long _windowStart,
-        _position = JournalFormat.FileHeaderBytes,
-        _validEnd = JournalFormat.FileHeaderBytes;
+        _position,
+        _validEnd;
 
     /// <exception cref="IOException">The header is corrupt or has an unknown version.</exception>
     internal JournalReader(IDiskFile file)
     {
         _file = file;
         _length = file.Length;
-        file.Read(_header, 0);
-
-        // The header is synced before the first frame is written, so only a file without frames can have an incomplete one.
-        if (_length > _header.Length && JournalFormat.ReadVersion(_header) is var version and not JournalFormat.Version)
+        var version = ReadHeader();
+        if (version is not (JournalFormat.UnsyncedVersion or JournalFormat.SyncedVersion) && !IsIncomplete(version))
         {
             throw new CorruptLogException(
                 version is null
@@ -36,18 +34,28 @@ internal sealed class JournalReader
                         + "release that wrote it"
             );
         }
+
+        IsSynced = version == JournalFormat.SyncedVersion;
+        _position = _validEnd =
+            version is null ? _length
+            : IsSynced ? JournalFormat.SyncedHeaderBytes
+            : JournalFormat.FileHeaderBytes;
     }
 
-    /// <summary>The number of invalid bytes that were followed by a valid frame.</summary>
-    internal long SkippedBytes { get; private set; }
+    /// <summary>Whether this is a <see cref="SyncedJournalFile"/>.</summary>
+    internal bool IsSynced { get; }
 
-    /// <summary>Whether the file has invalid bytes after the last frame that was read.</summary>
-    internal bool HasInvalidEnd => _validEnd < _length;
+    /// <summary>The number of the last frame that was read from a synced file, or -1.</summary>
+    internal long FrameNumber { get; private set; } = -1;
+
+    /// <summary>The ranges of invalid bytes that were followed by a valid frame.</summary>
+    internal List<(long Start, long End)> Skipped { get; } = [];
 
     /// <summary>Returns the entries of the next valid frame, which stay valid until the next call. Returns no bytes at the end.</summary>
     internal ReadOnlySpan<byte> ReadFrame()
     {
         var salt = JournalFormat.GetSalt(_header);
+        var entriesStart = JournalFormat.FrameHeaderBytes + (IsSynced ? JournalFormat.FrameNumberBytes : 0);
         while (Peek(JournalFormat.FrameHeaderBytes) is { Length: >= JournalFormat.FrameHeaderBytes } bytes)
         {
             if (!bytes.StartsWith(salt))
@@ -58,11 +66,16 @@ internal sealed class JournalReader
 
             var size = JournalFormat.ReadFrameSize(bytes);
             var frame = Peek(size);
-            if (size > 0 && frame.Length >= size && JournalFormat.IsFrameValid(frame[..size]))
+            if (size > entriesStart + 1 && frame.Length >= size && JournalFormat.IsFrameValid(frame[..size]))
             {
-                SkippedBytes += _position - _validEnd;
-                _validEnd = _position += size;
-                return frame[JournalFormat.FrameHeaderBytes..(size - 1)];
+                if (_position > _validEnd)
+                {
+                    Skipped.Add((_validEnd, _position));
+                }
+
+                FrameNumber = IsSynced ? BinaryPrimitives.ReadInt64BigEndian(frame[JournalFormat.FrameHeaderBytes..]) : -1;
+                _validEnd = _position += IsSynced ? JournalFormat.RoundUpToBlock(size) : size;
+                return frame[entriesStart..(size - 1)];
             }
 
             _position++;
@@ -70,6 +83,44 @@ internal sealed class JournalReader
 
         return default;
     }
+
+    /// <summary>
+    /// Returns the range of the invalid frame that follows the last valid one, or null. Call it after the last <see cref="ReadFrame"/>. A
+    /// synced file ends with zeros or with frames of its earlier use, which have neither this salt nor the next number.
+    /// </summary>
+    internal (long Start, long End)? FindInvalidEnd()
+    {
+        Span<byte> start = stackalloc byte[JournalFormat.FrameHeaderBytes + JournalFormat.FrameNumberBytes];
+        if (!IsSynced || _validEnd >= _length)
+        {
+            return _validEnd < _length ? (_validEnd, _length) : null;
+        }
+
+        _file.Read(start, _validEnd);
+        var hasNextNumber =
+            FrameNumber >= 0 && BinaryPrimitives.ReadInt64BigEndian(start[JournalFormat.FrameHeaderBytes..]) == FrameNumber + 1;
+        var size = Math.Max(IDiskFile.BlockBytes, JournalFormat.ReadFrameSize(start));
+        return hasNextNumber || start.StartsWith(JournalFormat.GetSalt(_header)) ? (_validEnd, Math.Min(_length, _validEnd + size)) : null;
+    }
+
+    // Returns null if no copy of the header is valid. Only a synced file has a second one.
+    private int? ReadHeader()
+    {
+        _file.Read(_header, 0);
+        if (JournalFormat.ReadVersion(_header) is { } version)
+        {
+            return version;
+        }
+
+        _file.Read(_header, IDiskFile.BlockBytes);
+        return JournalFormat.ReadVersion(_header) is JournalFormat.SyncedVersion and var copy ? copy : null;
+    }
+
+    // The header is synced before the first frame is written, so only a file without frames can have an incomplete one.
+    private bool IsIncomplete(int? version) =>
+        version is null
+        && _length <= IDiskFile.BlockBytes
+        && !Peek(IDiskFile.BlockBytes)[(int)Math.Min(_length, _header.Length)..].ContainsAnyExcept((byte)0);
 
     // Returns the bytes from the current position: at least this many, unless the file ends first.
     private ReadOnlySpan<byte> Peek(int count)

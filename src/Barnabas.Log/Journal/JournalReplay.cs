@@ -12,6 +12,9 @@ namespace Barnabas.Log.Journal;
 /// <param name="Warnings">Messages for the operator about bytes that could not be used.</param>
 public sealed record JournalReplayResult(long Bytes, int PartitionCount, IReadOnlyList<string> Warnings)
 {
+    /// <summary>Whether synced frames were corrupt, so that any partition of the log directory may lack acknowledged records.</summary>
+    public bool HasDamage { get; init; }
+
     /// <summary>Returns a summary for the operator.</summary>
     public override string ToString() =>
         $"replayed {Bytes} bytes of {PartitionCount} partition{(PartitionCount == 1 ? "" : "s")} from the shared journal";
@@ -42,9 +45,11 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
     private readonly Dictionary<(Uuid TopicId, int Partition, long BaseOffset), Target?> _targets = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _missing = [];
     private readonly List<string> _warnings = [];
-    private long _bytes;
+    private long _bytes,
+        _lastFrameNumber = -1;
     private int _pendingBytes;
-    private bool _hasLostFrames;
+    private bool _hasLostUnsyncedFrames,
+        _hasDamage;
 
     private IEnumerable<Target> Targets => _targets.Values.OfType<Target>();
 
@@ -68,7 +73,7 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             );
         }
 
-        var paths = isJournalFile[true].Select(entry => Path.Join(directory, entry.Name)).ToList();
+        var paths = isJournalFile[true].Select(entry => Path.Join(directory, entry.Name)).OrderBy(GetOrder).ToList();
         paths.ForEach(ReplayFile);
         WritePending();
         ReportMissing(directory);
@@ -78,10 +83,11 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             Sync(group);
         }
 
-        paths.ForEach(path => JournalFile.Delete(disk, path));
+        var journal = new JournalDirectory(disk, logDirectory);
+        paths.ForEach(journal.Delete);
         if (paths.Count == 0)
         {
-            JournalFile.DeleteDirectoryIfEmpty(disk, directory);
+            journal.DeleteIfEmpty();
         }
 
         _warnings.AddRange(
@@ -92,7 +98,10 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
                     + "follow it in the journal were not flushed either, and are dropped"
                 )
         );
-        return new JournalReplayResult(_bytes, Targets.DistinctBy(target => Path.GetDirectoryName(target.Path)).Count(), _warnings);
+        return new JournalReplayResult(_bytes, Targets.DistinctBy(target => Path.GetDirectoryName(target.Path)).Count(), _warnings)
+        {
+            HasDamage = _hasDamage,
+        };
     }
 
     // Only the name identifies a journal file that was compressed.
@@ -109,13 +118,25 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
         return file.Read(header, 0) == header.Length && JournalFormat.ReadVersion(header) is not null;
     }
 
+    // Unsynced files come first, in the order of their names. Synced files are reused, so only their frames show their order.
+    private (bool IsSynced, long FirstFrame) GetOrder(string path)
+    {
+        using var file = disk.Open(path, FileOpen.Read);
+        var reader = new JournalReader(file);
+        return (reader.IsSynced, reader.IsSynced && !reader.ReadFrame().IsEmpty ? reader.FrameNumber : -1);
+    }
+
     private void ReplayFile(string path)
     {
         using var file = disk.Open(path, FileOpen.Read);
         var reader = new JournalReader(file);
+        var hasLostFrames = false;
         for (var frame = reader.ReadFrame(); !frame.IsEmpty; frame = reader.ReadFrame())
         {
-            _hasLostFrames |= reader.SkippedBytes > 0;
+            // A synced frame is written only when all earlier ones are durable, also those of the previous file.
+            hasLostFrames |= reader.Skipped.Count > 0 || (_lastFrameNumber >= 0 && reader.FrameNumber > _lastFrameNumber + 1);
+            _lastFrameNumber = reader.FrameNumber;
+            (reader.IsSynced ? ref _hasDamage : ref _hasLostUnsyncedFrames) |= hasLostFrames;
             while (!frame.IsEmpty)
             {
                 var entry = frame.Length > JournalEntry.HeaderBytes ? JournalEntry.Read(frame) : default;
@@ -130,19 +151,50 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
                     throw new CorruptLogException($"{path} has an invalid entry. Move the file elsewhere to continue without its records");
                 }
 
-                Apply(entry, frame.Slice(JournalEntry.HeaderBytes, entry.Length));
+                Apply(entry, frame.Slice(JournalEntry.HeaderBytes, entry.Length), reader.IsSynced ? _hasDamage : _hasLostUnsyncedFrames);
                 frame = frame[(JournalEntry.HeaderBytes + entry.Length)..];
             }
         }
 
-        _hasLostFrames |= reader.HasInvalidEnd;
-        if (reader.SkippedBytes > 0)
+        if (reader.IsSynced)
         {
-            _warnings.Add($"{path} has {reader.SkippedBytes} bytes of incomplete or corrupt writes; the records around them are kept");
+            ReportInvalidFrames(file, reader, hasLostFrames);
+            return;
+        }
+
+        _hasLostUnsyncedFrames |= reader.FindInvalidEnd() is not null;
+        if (hasLostFrames)
+        {
+            var bytes = reader.Skipped.Sum(range => range.End - range.Start);
+            _warnings.Add($"{path} has {bytes} bytes of incomplete or corrupt writes; the records around them are kept");
         }
     }
 
-    private void Apply(in JournalEntry entry, ReadOnlySpan<byte> bytes)
+    private void ReportInvalidFrames(IDiskFile file, JournalReader reader, bool hasLostFrames)
+    {
+        if (hasLostFrames)
+        {
+            _warnings.Add(
+                $"{file.Path} follows or has corrupt writes that had been synced, so acknowledged records may be missing. A replicated "
+                    + "partition fetches them again"
+                    + (
+                        reader.Skipped.Count == 0 || mode == ReplayMode.DryRun
+                            ? ""
+                            : $". {InvalidFrames.KeepCorrupt(disk, file, reader.Skipped)}"
+                    )
+            );
+        }
+
+        if (reader.FindInvalidEnd() is { } torn)
+        {
+            _warnings.Add(
+                $"{file.Path} ends with an invalid write, which is dropped. If a power failure has interrupted it, it was not acknowledged"
+                    + (mode == ReplayMode.DryRun ? "" : $". {InvalidFrames.KeepTorn(disk, file, torn)}")
+            );
+        }
+    }
+
+    private void Apply(in JournalEntry entry, ReadOnlySpan<byte> bytes, bool followsLostFrames)
     {
         if (FindTarget(entry) is not { } target)
         {
@@ -151,7 +203,7 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
 
         // If the journal is intact so far, a gap means that a power failure lost unflushed bytes of the segment. Nothing after them was
         // acknowledged as durable, so the log ends there. After a lost frame, the entry is kept, and log recovery reports the hole.
-        if (entry.Position > target.Length && (!_hasLostFrames || target.DroppedBytes > 0))
+        if (entry.Position > target.Length && (!followsLostFrames || target.DroppedBytes > 0))
         {
             target.DroppedBytes += bytes.Length;
             return;
@@ -172,8 +224,8 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
         }
     }
 
-    // A segment's first write never goes to the journal, and a durable one syncs its directory. So a missing segment was either deleted by
-    // retention, or lost in a power failure before anything in it was flushed.
+    // No record of a segment counts as durable before the segment's name is. So a missing segment was either deleted by retention, or lost
+    // in a power failure before anything in it was synced.
     private Target? FindTarget(in JournalEntry entry)
     {
         if (_targets.TryGetValue((entry.TopicId, entry.Partition, entry.BaseOffset), out var target))

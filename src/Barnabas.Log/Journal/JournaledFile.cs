@@ -18,7 +18,7 @@ internal sealed class JournaledFile : IDiskFile
         _journaledEnd,
         _lastExtent = -1,
         _extentCount;
-    private long _lastJournalNumber;
+    private long _lastGeneration;
 
     /// <summary>Takes the place of the lease's file, which ends at <paramref name="fileEnd"/>, and keeps that file open.</summary>
     internal JournaledFile(JournalBuffer buffer, SegmentLease lease, PartitionLog log, int fileEnd)
@@ -44,8 +44,11 @@ internal sealed class JournaledFile : IDiskFile
 
     internal int CachedBytes { get; private set; }
 
-    /// <summary>Whether an entry may count as flushed, so that the file must be synced before the journal is deleted.</summary>
-    internal bool HasDurableEntries { get; private set; }
+    /// <summary>Whether a synced journal file has an entry, so that this file must be synced before that one is retired.</summary>
+    internal bool HasSyncedEntries { get; private set; }
+
+    /// <summary>The number of entries that are on their way to a synced file, whose generation is not known yet.</summary>
+    internal int PendingEntries { get; private set; }
 
     public string Path => Inner.Path;
 
@@ -112,23 +115,32 @@ internal sealed class JournaledFile : IDiskFile
 
     public void Reserve(long length) => Inner.Reserve(length);
 
+    public void StartWriteOut() => Inner.StartWriteOut();
+
     /// <summary>Syncs the bytes in the file. The owner calls <see cref="WriteBack"/> before it creates a job that syncs.</summary>
     public void Sync() => Inner.Sync();
 
     // The lease closes the file.
     public void Dispose() { }
 
-    /// <summary>Appends an extent of the buffer.</summary>
-    internal void Add(int extent, long journalNumber, bool isDurable)
+    /// <summary>Appends an extent of the buffer. <see cref="OnEntryWritten"/> must follow.</summary>
+    internal void Add(int extent, bool isSynced)
     {
         Check.That(_buffer.Extents[extent].Position == Length);
-        Check.That(extent > _lastExtent && journalNumber >= _lastJournalNumber);
+        Check.That(extent > _lastExtent);
         _buffer.CachedFileCount += _extentCount++ == 0 ? 1 : 0;
         CachedBytes += _buffer.Extents[extent].Length;
         _journaledEnd = (int)Length;
-        HasDurableEntries |= isDurable;
-        _lastJournalNumber = journalNumber;
+        HasSyncedEntries |= isSynced;
+        PendingEntries++;
         Volatile.Write(ref _lastExtent, extent);
+    }
+
+    /// <summary>Records the generation of the journal file that has, or may have, the oldest pending entry.</summary>
+    internal void OnEntryWritten(long generation)
+    {
+        Check.That(--PendingEntries >= 0);
+        _lastGeneration = Math.Max(_lastGeneration, generation);
     }
 
     /// <summary>Writes the cached bytes to the file. After an <see cref="IOException"/>, they are still cached.</summary>
@@ -148,10 +160,10 @@ internal sealed class JournaledFile : IDiskFile
         }
     }
 
-    /// <summary>Gives the lease its own file back, unless the journal has entries in a file after this number.</summary>
-    internal bool TryDetach(long lastDeletedNumber)
+    /// <summary>Gives the lease its own file back, unless the journal has entries after this generation.</summary>
+    internal bool TryDetach(long retiredGeneration)
     {
-        if (_lastJournalNumber > lastDeletedNumber)
+        if (_lastGeneration > retiredGeneration || PendingEntries > 0)
         {
             return false;
         }

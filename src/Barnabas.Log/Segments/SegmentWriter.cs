@@ -46,8 +46,8 @@ internal sealed class SegmentWriter
 
     internal bool HasStaged => _staged.Count > 0;
 
-    /// <inheritdoc cref="PartitionLog.JournalableBytes"/>
-    internal int JournalableBytes => _staged.HasRoll || Active.SizeBytes == 0 ? 0 : _staged.SizeBytes;
+    /// <summary>The size of the staged batches, or 0 if one of them starts a segment.</summary>
+    internal int StagedBytesWithoutRoll => _staged.HasRoll ? 0 : _staged.SizeBytes;
 
     /// <summary>
     /// Stages a batch. <paramref name="producers"/> must be the state before this batch, because a roll takes a snapshot of it.

@@ -44,9 +44,17 @@ internal sealed class PartitionOracles(SimWorld world)
         return losses;
     }
 
-    /// <summary>Records that the node has exited. A power loss may discard unflushed records.</summary>
+    /// <summary>
+    /// Records that the node has exited. A power loss may discard unsynced records. So may a crash while they wait in memory for the shared
+    /// journal's sync.
+    /// </summary>
     public void OnNodeExited(bool isPowerLoss)
     {
+        foreach (var checker in _checkers.Where(checker => checker.Replica.Log is { HasSyncedEntries: true, HasCachedBytes: true }))
+        {
+            checker.History.OnPowerLoss();
+        }
+
         _checkers.Clear();
         foreach (var (_, history) in _histories)
         {

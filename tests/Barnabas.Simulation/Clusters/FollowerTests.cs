@@ -39,7 +39,7 @@ public sealed class FollowerTests
     {
         var replica = _leader.Node!.Find(_world.TopicId, 0)!;
         _world.Hosts.ToList().ForEach(other => _world.Network.Block(_leader.Address, other.Address));
-        _world.RunUntil(() => replica.View.LogEndOffset > replica.View.HighWatermark, "the leader has unreplicated records");
+        _world.RunUntil(() => replica.Log.DurableEndOffset > replica.View.HighWatermark, "the leader has unreplicated records");
         _leader.Stop(StopKind.ProcessCrash);
         _world.Network.Heal();
 

@@ -8,7 +8,7 @@ internal static class SimJournal
 
     public const int CheckpointMs = 250;
 
-    /// <summary>Returns whether a run uses the journal for every batch. The other runs have too little load for it.</summary>
+    /// <summary>Returns whether a run uses the journal for every batch. The other runs use it only for topics that sync.</summary>
     public static bool IsOn(ulong seed) => seed % 3 == 1 || Environment.GetEnvironmentVariable("BARNABAS_SIM_JOURNAL") == "1";
 
     /// <summary>Returns the settings of a node.</summary>
@@ -21,5 +21,6 @@ internal static class SimJournal
 
     /// <summary>Returns whether a warning is one that a replay logs after an ordinary crash or power loss.</summary>
     public static bool IsReplayWarning(string message) =>
-        message.Contains("in the journal were not flushed either", StringComparison.Ordinal);
+        message.Contains("in the journal were not flushed either", StringComparison.Ordinal)
+        || message.Contains("ends with an invalid write", StringComparison.Ordinal);
 }

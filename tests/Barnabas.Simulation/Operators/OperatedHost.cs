@@ -4,6 +4,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Raft;
+using Barnabas.Log.Journal;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
@@ -149,16 +150,20 @@ internal sealed class OperatedHost
     /// <summary>Lets the next check pass, whatever the node has removed.</summary>
     public void AllowLoss() => _held = [];
 
-    /// <summary>Whether the record was in a partition directory at the last check.</summary>
+    /// <summary>Whether the record was in a partition directory, or in the shared journal for one, at the last check.</summary>
     public bool Holds(string value) => _held.Contains(value);
 
     private HashSet<string> FindHeld()
     {
         var files = Copy().SelectMany(copy => copy.Files).ToLookup(file => Path.GetDirectoryName(file.Path)!, file => file.Bytes);
         bool Has(string directory, byte[] bytes) => files[directory].Any(file => file.AsSpan().IndexOf(bytes) >= 0);
+        bool HasRecord(string directory, byte[] bytes) =>
+            Has(directory, bytes) || (files.Contains(directory) && Has(JournalFormat.DirectoryName, bytes));
         return
         [
-            .. _world.Acknowledged.Where(record => Has($"{record.Topic}-{record.Partition}", record.Bytes)).Select(record => record.Value),
+            .. _world
+                .Acknowledged.Where(record => HasRecord($"{record.Topic}-{record.Partition}", record.Bytes))
+                .Select(record => record.Value),
             .. _world.Topics.Where(topic => Has(MetadataLog.DirectoryName, topic.IdBytes)).Select(topic => $"the metadata of {topic}"),
         ];
     }

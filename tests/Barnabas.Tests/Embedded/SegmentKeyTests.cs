@@ -124,20 +124,26 @@ public sealed class SegmentKeyTests
     [InlineData("", "flush.messages=3")]
     [ConfigKey("log.flush.interval.messages")]
     [ConfigKey("flush.messages")]
-    [ConfigKey("log.flush.offset.checkpoint.interval.ms")]
     public async Task Partition_is_flushed_after_the_configured_record_count(string brokerSetting, string topicSetting)
     {
-        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.flush.offset.checkpoint.interval.ms=7200000");
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " barnabas.flush.on.ack=false");
         broker.Create("t", topicSetting);
-        broker.Create("u", "flush.messages=1");
         broker.Produce("t");
         broker.Produce("t");
-        broker.Produce("u");
-        var passed = await broker.AdvanceUntil(() => RecoveryPoint(broker, "u") == 1, OneMinute);
-        Assert.Equal(0, RecoveryPoint(broker, "t"));
+        Assert.Equal(0, DurableEnd(broker, "t"));
+        broker.Produce("t");
+        Assert.Equal(3, DurableEnd(broker, "t"));
+    }
+
+    [Fact]
+    [ConfigKey("log.flush.offset.checkpoint.interval.ms")]
+    public async Task Recovery_points_are_checkpointed_at_the_configured_interval()
+    {
+        await using var broker = await ConfiguredBroker.Start("log.flush.offset.checkpoint.interval.ms=7200000");
+        broker.Create("t", "barnabas.flush.on.ack=false flush.ms=1");
+        broker.Produce("t");
+        var passed = await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 1, OneMinute);
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
-        broker.Produce("t");
-        await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 3, OneMinute);
     }
 
     [Theory]
@@ -149,7 +155,9 @@ public sealed class SegmentKeyTests
     [ConfigKey("flush.ms")]
     public async Task Partition_is_flushed_after_the_configured_time(string brokerSetting, string topicSetting)
     {
-        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.flush.offset.checkpoint.interval.ms=1000");
+        await using var broker = await ConfiguredBroker.Start(
+            brokerSetting + " log.flush.offset.checkpoint.interval.ms=1000 barnabas.flush.on.ack=false"
+        );
         broker.Create("t", topicSetting);
         broker.Create("never", $"flush.ms={long.MaxValue}");
         broker.Produce("t");
@@ -161,20 +169,19 @@ public sealed class SegmentKeyTests
 
     [Fact]
     [ConfigKey("barnabas.flush.on.ack")]
-    public async Task Flush_on_ack_flushes_acknowledged_records()
+    public async Task Acknowledged_records_are_synced_unless_their_topic_gives_that_up()
     {
-        await using var broker = await ConfiguredBroker.Start("log.flush.offset.checkpoint.interval.ms=1000 barnabas.flush.on.ack=true");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         broker.Create("u", "barnabas.flush.on.ack=false");
         broker.Produce("u");
         broker.Produce("t");
-        await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 1, OneSecond);
-        Assert.Equal(0, RecoveryPoint(broker, "u"));
+        Assert.Equal((1, 0), (DurableEnd(broker, "t"), DurableEnd(broker, "u")));
     }
 
     [Theory]
-    [InlineData("barnabas.flush.on.ack=true")]
-    [InlineData("log.flush.interval.messages=1")]
+    [InlineData("")]
+    [InlineData("barnabas.flush.on.ack=false log.flush.interval.messages=1")]
     public async Task Acknowledged_records_are_readable_immediately_after_a_crash(string settings)
     {
         await using var broker = await ConfiguredBroker.Start(settings);
@@ -196,7 +203,7 @@ public sealed class SegmentKeyTests
     public async Task Log_start_offsets_are_checkpointed_at_the_configured_interval()
     {
         await using var broker = await ConfiguredBroker.Start("log.flush.start.offset.checkpoint.interval.ms=7200000");
-        broker.Create("t");
+        broker.Create("t", "barnabas.flush.on.ack=false");
         broker.Produce("t");
         broker.Produce("t");
         Delete(broker, "t", 1);
@@ -227,6 +234,9 @@ public sealed class SegmentKeyTests
         );
         Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }
+
+    private static long DurableEnd(ConfiguredBroker broker, string topic) =>
+        broker.Broker.Running!.Replicas.Find(topic, 0)!.Log.DurableEndOffset;
 
     private static long RecoveryPoint(ConfiguredBroker broker, string topic) =>
         broker.Checkpoint("recovery-point-offset-checkpoint", topic);

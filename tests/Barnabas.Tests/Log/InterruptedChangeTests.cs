@@ -129,13 +129,14 @@ public sealed class InterruptedChangeTests
 
     private static void AppendToJournal(LogFixture fixture)
     {
-        using var journal = JournalFile.Create(fixture.Disk, Path.GetDirectoryName(fixture.Directory)!, number: 1, salt: 1);
+        using var journal = new JournalDirectory(fixture.Disk, Path.GetDirectoryName(fixture.Directory)!).CreateSyncedFile(1, salt: 1);
         var (buffer, batch) = (new JournalBuffer(1_000), LogFixture.Batch(1, new BatchOptions()));
         var lease = LogFixture.Lease(batch);
         fixture.Log.AppendAsLeader(lease.Piece(0, batch.Length), leaderEpoch: 2, fixture.NowMs);
-        buffer.TryAdd(fixture.Log, new Uuid(1, 1), isDurable: true);
-        buffer.WriteFrame(journal);
-        journal.Sync();
+        var frame = new SyncedFrame();
+        buffer.TryAdd(fixture.Log, new Uuid(1, 1));
+        frame.Add(buffer.TakeEntry());
+        journal.Append(frame);
         lease.Release();
         fixture.Log.Publish(fixture.Log.LogEndOffset);
         Assert.True(fixture.Log.HasCachedBytes);

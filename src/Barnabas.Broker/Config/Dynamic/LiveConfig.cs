@@ -71,7 +71,19 @@ internal sealed class LiveConfig : IMetadataSubscriber
     /// <summary>Returns the log configuration of a topic.</summary>
     public LogConfig GetLogConfig(MetadataImage image, string topic)
     {
-        var log = Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log;
+        var resource = new ConfigResource(ConfigKind.Topic, topic);
+        var log = Broker.GetTopicConfig(image.Configs.GetValues(resource).Entries).Log;
+
+        // A synced record is of no use if a power failure loses the transaction or the offset commit that belongs to it. And a coordinator
+        // that has synced the end of a transaction never sends its markers again.
+        if (image.Configs.RequestsSyncs || Broker.TopicDefaults.Log.SyncsRecords)
+        {
+            var isOwnChoice = image.Configs.Find(resource, "barnabas.flush.on.ack") is not null;
+            log =
+                log.SyncsRecords ? log
+                : TopicNames.IsInternal(topic) && !isOwnChoice ? log with { FlushOnAck = true }
+                : log with { SyncsMarkers = true };
+        }
 
         // A topic that has joined a mirror again has the ends of its next promotion instead.
         log =

@@ -8,8 +8,8 @@ internal static class BarnabasKeys
         """
         barnabas.produce.check | string | records | cluster-wide | [header, records]
             How compressed batches are validated: 'records' decompresses them, as Kafka does; 'header' checks only the header.
-        barnabas.flush.on.ack | boolean | false | cluster-wide
-            Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
+        barnabas.flush.on.ack | boolean | true | cluster-wide
+            Whether each replica syncs records to disk before they are acknowledged. If false, a power failure can lose them, as in Kafka.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
         barnabas.client.state.budget.percent | int | 100 | read-only | [1,...,10000]
@@ -27,7 +27,7 @@ internal static class BarnabasKeys
         barnabas.log.recovery.background | string | auto | read-only | [auto, on, off]
             Whether partitions are served as they recover after a crash; auto does so above 1,000 logs or 1 GiB of unflushed segments.
         barnabas.log.journal | string | auto | cluster-wide | [auto, on, off]
-            Whether small or flushed writes of many partitions share one file per log directory; 'auto' uses it while that is faster.
+            Whether small writes share one file per log directory. 'auto' uses it for topics that sync, and for others if that is faster.
         barnabas.log.journal.cache.bytes | int | 67108864 | read-only | [65536,...,1073741824]
             The memory per log directory for records that are in the shared journal and not yet in their segments.
         barnabas.log.journal.checkpoint.ms | int | 10000 | read-only | [10,...]
@@ -97,8 +97,8 @@ internal static class BarnabasKeys
     /// <summary>The topic keys. The fourth column is the broker key that supplies the default.</summary>
     public static ReadOnlySpan<byte> TopicRows =>
         """
-        barnabas.flush.on.ack | boolean | false | barnabas.flush.on.ack
-            Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
+        barnabas.flush.on.ack | boolean | true | barnabas.flush.on.ack
+            Whether each replica syncs records to disk before they are acknowledged. If false, a power failure can lose them, as in Kafka.
         barnabas.schemas.protected | boolean | null | -
             Whether _schemas rejects its deletion, invalid records and changes that could lose schemas. It has no effect on other topics.
         barnabas.schema.validation.key | boolean | false | -

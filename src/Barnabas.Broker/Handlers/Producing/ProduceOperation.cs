@@ -423,7 +423,7 @@ internal sealed class ProduceOperation(
             task = new AppendTask();
         }
 
-        task.Begin(shard, this, committed: _acks == -1, _timeoutMs);
+        task.Begin(shard, this, committed: _acks == -1, _timeoutMs, isAwaited: _acks != 0);
         _tasksByShard[shard.Index] = task;
         _tasks.Add(task);
         return task;

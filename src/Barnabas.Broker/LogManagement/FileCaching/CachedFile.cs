@@ -134,6 +134,16 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
         pinned.File.Reserve(length);
     }
 
+    /// <summary>Does nothing for a closed file, which is not worth a descriptor.</summary>
+    public void StartWriteOut()
+    {
+        if (TryPin() is { } file)
+        {
+            file.StartWriteOut();
+            Unpin();
+        }
+    }
+
     /// <inheritdoc/>
     public void Sync()
     {

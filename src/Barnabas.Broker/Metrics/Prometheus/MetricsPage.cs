@@ -188,7 +188,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             journals.Sum(j => j.SizeBytes),
             "Size of the current shared journal files; 0 if none is in use"
         );
-        Counter(text, "barnabas_log_journal_syncs_total", journals.Sum(j => j.SyncCount), "Number of journal syncs that completed flushes");
+        Counter(text, "barnabas_log_journal_syncs_total", journals.Sum(j => j.SyncCount), "Number of syncs of the shared journals");
     }
 
     private void WriteFileCache(PrometheusText text)

@@ -12,13 +12,6 @@ internal static unsafe partial class DirectRead
     // A smaller copy costs less than opening the file again.
     private const int MinBytes = 128 << 10;
 
-    private static readonly int DirectFlag = RuntimeInformation.ProcessArchitecture switch
-    {
-        Architecture.X64 => 0x4000,
-        Architecture.Arm64 => 0x10000,
-        _ => 0,
-    };
-
     /// <summary>Returns whether a read is large and aligned, and its buffer starts a half of one of the <see cref="HugePages"/>.</summary>
     public static bool Suits(Span<byte> buffer, long position)
     {
@@ -27,7 +20,7 @@ internal static unsafe partial class DirectRead
             return (nint)start % (PageAllocator.PageBytes / 2) == 0
                 && position % SectorBytes == 0
                 && buffer.Length >= MinBytes
-                && DirectFlag != 0
+                && FileDiskNative.Direct != 0
                 && HugePages.AreAvailable;
         }
     }
@@ -40,7 +33,7 @@ internal static unsafe partial class DirectRead
     {
         // The flag would affect all users of a descriptor. This path also reaches a file that was renamed or deleted.
         const int Flags = FileDiskNative.ReadOnly | FileDiskNative.CloseOnExec | FileDiskNative.NoAccessTime;
-        var direct = Open($"/proc/self/fd/{descriptor}", Flags | DirectFlag);
+        var direct = Open($"/proc/self/fd/{descriptor}", Flags | FileDiskNative.Direct);
         if (direct < 0)
         {
             return 0;

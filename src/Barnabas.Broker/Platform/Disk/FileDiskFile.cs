@@ -15,6 +15,7 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     private const int MaxWriteBytes = 128 << 10;
 
     private int _descriptor;
+    private bool _bypassesCache;
 
     internal FileDiskFile(string path, int descriptor)
     {
@@ -58,7 +59,10 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     {
         fixed (byte* start = bytes)
         {
-            Write([new BytePiece(start, bytes.Length)], position);
+            if (!_bypassesCache || !TryWriteDirectly(start, bytes.Length, position))
+            {
+                Write([new BytePiece(start, bytes.Length)], position);
+            }
         }
     }
 
@@ -100,6 +104,12 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     public void Reserve(long length) => FileDiskNative.Reserve(_descriptor, length, Path);
 
     /// <inheritdoc/>
+    public void StartWriteOut() => FileDiskNative.StartWriteOut(_descriptor);
+
+    /// <inheritdoc/>
+    public void BypassCache() => _bypassesCache = FileDiskNative.TrySetDirect(_descriptor, isDirect: true);
+
+    /// <inheritdoc/>
     public void Sync() => FileDiskNative.SyncData(_descriptor, Path);
 
     /// <inheritdoc/>
@@ -109,6 +119,21 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
         if (descriptor >= 0)
         {
             FileDiskNative.Close(descriptor);
+        }
+    }
+
+    // Each call waits for the disk, so the bytes are not split. A device with larger sectors rejects the alignment.
+    private bool TryWriteDirectly(byte* start, int length, long position)
+    {
+        try
+        {
+            FileDiskNative.WriteAt(_descriptor, start, length, position, Path);
+            return true;
+        }
+        catch (IOException e) when (e.HResult == FileDiskNative.InvalidArgument)
+        {
+            _bypassesCache = !FileDiskNative.TrySetDirect(_descriptor, isDirect: false);
+            return false;
         }
     }
 }

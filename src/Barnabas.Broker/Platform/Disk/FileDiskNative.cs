@@ -17,11 +17,17 @@ internal static unsafe partial class FileDiskNative
         CloseOnExec = 0x80000;
     private const int EndOfFile = 2,
         KeepSize = 1,
+        StartWrite = 2,
+        GetFlags = 3,
+        SetFlags = 4,
         SetLock = 6;
     private const short WriteLock = 1;
 
     /// <summary>EXDEV, which has this value on all Unix systems.</summary>
     internal const int CrossDevice = 18;
+
+    /// <summary>EINVAL.</summary>
+    internal const int InvalidArgument = 22;
     private const int NotPermitted = 1,
         NoEntry = 2,
         Interrupted = 4,
@@ -37,6 +43,14 @@ internal static unsafe partial class FileDiskNative
 
     /// <summary>The maximum number of buffers per pwritev call.</summary>
     internal const int MaxIoVectors = 512;
+
+    /// <summary>O_DIRECT, or 0 if its value on this processor is unknown.</summary>
+    internal static readonly int Direct = RuntimeInformation.ProcessArchitecture switch
+    {
+        Architecture.X64 => 0x4000,
+        Architecture.Arm64 => 0x10000,
+        _ => 0,
+    };
 
     internal static int Open(string path, int flags)
     {
@@ -154,6 +168,17 @@ internal static unsafe partial class FileDiskNative
 
     internal static void SyncAll(int descriptor, string path) => Retry(static (d, _) => FSync(d), descriptor, 0, "fsync", path);
 
+    /// <summary>
+    /// Starts writing a file's dirty pages. It ignores errors, because a call that does not wait leaves them for the sync.
+    /// </summary>
+    internal static void StartWriteOut(int descriptor) => _ = SyncFileRange(descriptor, 0, 0, StartWrite);
+
+    /// <summary>Sets or clears O_DIRECT. Returns false if the file system does not support it.</summary>
+    internal static bool TrySetDirect(int descriptor, bool isDirect) =>
+        Direct != 0
+        && FControl(descriptor, GetFlags, 0) is >= 0 and var flags
+        && FControl(descriptor, SetFlags, isDirect ? flags | Direct : flags & ~Direct) == 0;
+
     /// <summary>Preallocates blocks without changing the length. Returns false if the file system does not support it.</summary>
     internal static bool Reserve(int descriptor, long length, string path)
     {
@@ -177,7 +202,7 @@ internal static unsafe partial class FileDiskNative
     internal static bool TryLock(int descriptor, string path)
     {
         var whole = new FileLock { Type = WriteLock };
-        if (FControl(descriptor, SetLock, &whole) == 0)
+        if (FControl(descriptor, SetLock, (nint)(&whole)) == 0)
         {
             return true;
         }
@@ -329,7 +354,10 @@ internal static unsafe partial class FileDiskNative
     private static partial int FSync(int descriptor);
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int FControl(int descriptor, int command, FileLock* argument);
+    private static partial int FControl(int descriptor, int command, nint argument);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    private static partial int SyncFileRange(int descriptor, long position, long length, uint flags);
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int RenameFile(string from, string to);

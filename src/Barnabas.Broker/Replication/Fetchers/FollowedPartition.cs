@@ -49,14 +49,8 @@ internal sealed class FollowedPartition
     /// <summary>False once the partition was removed, or replaced for another leader epoch.</summary>
     public bool IsCurrent { get; set; } = true;
 
-    /// <summary>Whether a response is being applied, or the partition is backing off.</summary>
+    /// <summary>Whether a response is being applied or stored, or the partition is backing off.</summary>
     public bool IsBusy { get; set; }
-
-    /// <summary>
-    /// The leader's offsets in the latest response that arrived while the task was waiting for a flush, or null. The leader does not repeat
-    /// them in its fetch session.
-    /// </summary>
-    public (long HighWatermark, long LogStartOffset)? SkippedOffsets { get; set; }
 
     /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
     public long Lag { get; set; } = -1;

@@ -47,7 +47,7 @@ internal sealed record ReplicaFetcherDependencies(
 }
 
 /// <summary>
-/// Replicates all partitions that one leader leads: fetches from each log end offset, has the shards append the response, and fetches
+/// Replicates all partitions that one leader leads: fetches from each stored end offset, has the shards store the response, and fetches
 /// again. One request is in flight at a time, in a fetch session, so idle partitions cost nothing. Owned by its connection's loop; any
 /// thread may add and remove partitions.
 /// </summary>
@@ -283,6 +283,12 @@ internal sealed class ReplicaFetcher
                 continue;
             }
 
+            if (followed.Task.IsStoring)
+            {
+                AwaitStorage(followed);
+                continue;
+            }
+
             // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
             if (_forgotten.Count > 0 && _forgotten.Contains(followed.Key))
             {
@@ -302,6 +308,26 @@ internal sealed class ReplicaFetcher
 
         _updated.RemoveRange(postponed, _updated.Count - postponed);
         _forgotten.Clear();
+    }
+
+    // The partition leaves the session, because the leader would keep sending the records after its last position.
+    private void AwaitStorage(FollowedPartition followed)
+    {
+        followed.IsBusy = true;
+        Forget(followed);
+        followed.Task.WhenStored(() =>
+            _shared.Loop.Post(
+                new ActionTask(() =>
+                {
+                    if (followed.IsCurrent)
+                    {
+                        Continue(followed);
+                        InterruptFetch();
+                        FetchNext();
+                    }
+                })
+            )
+        );
     }
 
     // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
@@ -358,18 +384,9 @@ internal sealed class ReplicaFetcher
         {
             while (cursor.NextPartition())
             {
-                if (!_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed) || !followed.IsInSession)
-                {
-                    continue;
-                }
-
-                if (!followed.IsBusy)
+                if (_partitions.GetValueOrDefault((cursor.TopicId, cursor.Partition)) is { IsInSession: true, IsBusy: false } followed)
                 {
                     OnResponse(followed, cursor, frame);
-                }
-                else if (cursor.Error == ErrorCode.None && cursor.DivergingEpoch < 0)
-                {
-                    followed.SkippedOffsets = (cursor.HighWatermark, cursor.LogStartOffset);
                 }
             }
         }
@@ -413,7 +430,6 @@ internal sealed class ReplicaFetcher
 
         _dependencies.Throttle.RecordBytes(followed.Replica, _dependencies.NodeId, response.RecordsLength, _shared.Loop.NowUs);
         followed.IsBusy = followed.HoldsResponse = true;
-        followed.SkippedOffsets = null;
         followed.Order = response.RecordsLength > 0 ? ++_lastOrder : followed.Order;
         _appending.Add(followed);
         Interlocked.Increment(ref _pendingAppends);
@@ -495,6 +511,7 @@ internal sealed class ReplicaFetcher
         var task = followed.Task;
         if (task.Error == ErrorCode.ReplicaNotAvailable)
         {
+            Forget(followed);
             RetrySoon(followed);
         }
         else if (task.AwaitsCompleteLeader)
@@ -509,15 +526,6 @@ internal sealed class ReplicaFetcher
             }
 
             BackOff(followed);
-        }
-        else if (
-            followed.SkippedOffsets is var (highWatermark, logStartOffset)
-            && (highWatermark > task.HighWatermark || logStartOffset > task.LogStartOffset)
-        )
-        {
-            followed.SkippedOffsets = null;
-            task.PrepareOffsetUpdate(highWatermark, logStartOffset);
-            followed.Replica.Shard.Loop.Post(task);
         }
         else
         {
@@ -568,7 +576,6 @@ internal sealed class ReplicaFetcher
     private FollowerReset BeginReset(FollowedPartition followed)
     {
         followed.IsBusy = true;
-        followed.SkippedOffsets = null;
         Forget(followed);
         return new FollowerReset(followed, _dependencies, _shared.Loop, Send, () => BackOff(followed));
 

@@ -227,8 +227,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
         // A crash after the rename would otherwise restore the records that were deleted from the first segment.
         move.Stage = MoveStage.Frozen;
-        return !move.Source.State.Config.NeedsDurableLogStart
-            || await Steps.FromCallback<bool>(move.To.Shards[0].Maintenance.WriteLogStarts);
+        return !move.Source.State.Config.StoresLogStart || await Steps.FromCallback<bool>(move.To.Shards[0].Maintenance.WriteLogStarts);
     }
 
     // Copies what has arrived while the move waited, so that producers do not wait for that. The metadata already names the

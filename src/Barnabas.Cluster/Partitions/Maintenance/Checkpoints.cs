@@ -35,9 +35,7 @@ public sealed class Checkpoints(
     public void WriteLogStarts() => Write(ref _logStarts, directory.LogStarts, replica =>
         {
             var view = replica.View;
-            var impliedOffset = replica.State.Config is { NeedsDurableLogStart: true } or { Tiering: not null }
-                ? 0
-                : view.FirstSegmentOffset;
+            var impliedOffset = replica.State.Config is { StoresLogStart: true } or { Tiering: not null } ? 0 : view.FirstSegmentOffset;
             return view.LogStartOffset > impliedOffset ? view.LogStartOffset : null;
         });
 
@@ -70,7 +68,7 @@ public sealed class Checkpoints(
     // cannot miss it.
     private IEnumerable<Replica> GetReplicasWithArriving()
     {
-        var arriving = GetArriving().Where(replica => replica.State.Config.NeedsDurableLogStart).ToList();
+        var arriving = GetArriving().Where(replica => replica.State.Config.StoresLogStart).ToList();
         return arriving.Count == 0 ? getReplicas() : getReplicas().Concat(arriving).DistinctBy(replica => replica.Partition);
     }
 

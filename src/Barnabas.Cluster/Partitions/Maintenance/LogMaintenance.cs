@@ -62,15 +62,24 @@ public sealed class LogMaintenance
     private readonly MaintenanceQueue _jobs;
     private readonly Dictionary<Action, ActionTimer> _removals = [];
     private readonly List<Action> _removedLogCallbacks = [];
+    private readonly List<Action<bool>> _logStartCallbacks = [];
     private readonly ActionTimer _checkpointRetry;
     private AgeClock? _ages;
 
     /// <summary>
     /// Creates the log maintenance for one directory. <paramref name="loop"/> must not be shared, and <paramref name="replicas"/> returns
-    /// the directory's current replicas.
+    /// the directory's current replicas. <paramref name="syncLoop"/> runs the syncs that acknowledgments wait for, which would otherwise
+    /// queue behind the other work.
     /// </summary>
-    public LogMaintenance(Loop loop, Func<IReadOnlyList<Replica>> replicas, MaintenanceIntervals intervals, MaintenanceDisk disk)
+    public LogMaintenance(
+        Loop loop,
+        Func<IReadOnlyList<Replica>> replicas,
+        MaintenanceIntervals intervals,
+        MaintenanceDisk disk,
+        Loop? syncLoop = null
+    )
     {
+        Syncs = new SegmentSyncs(syncLoop ?? loop, disk.Health);
         _loop = loop;
         _replicas = replicas;
         _jobs = new MaintenanceQueue(loop, disk.Health, OnJobFailed);
@@ -79,6 +88,9 @@ public sealed class LogMaintenance
         _checkpointRetry = new ActionTimer(DropRemovedLogsFromCheckpoints);
         _timers.Add(_checkpointRetry);
     }
+
+    /// <summary>The syncs of segments that acknowledgments wait for.</summary>
+    internal SegmentSyncs Syncs { get; }
 
     /// <summary>Starts the timers. Call once, from any thread.</summary>
     public void Start() =>
@@ -103,13 +115,15 @@ public sealed class LogMaintenance
     /// afterwards. Call from any thread, after the replicas are offline.
     /// </summary>
     public void Stop(Action done) =>
-        Post(() =>
-        {
-            _timers.ForEach(_loop.Timers.Cancel);
-            RemoveNow();
-            _jobs.End();
-            done();
-        });
+        Syncs.Stop(() =>
+            Post(() =>
+            {
+                _timers.ForEach(_loop.Timers.Cancel);
+                RemoveNow();
+                _jobs.End();
+                done();
+            })
+        );
 
     /// <summary>Stops jobs from waiting for free space, so that they do not block shutdown. Thread-safe.</summary>
     public void StopWaitingForSpace() =>
@@ -184,17 +198,29 @@ public sealed class LogMaintenance
     internal void WriteLogStarts(Action<bool> done) =>
         Post(() =>
         {
-            var isWritten = false;
-            Guard(() =>
+            // Retention moves the start of many logs together, and each write visits all logs.
+            _logStartCallbacks.Add(done);
+            if (_logStartCallbacks.Count == 1)
             {
-                _disk.WriteLogStarts();
-                isWritten = true;
-            });
-            done(isWritten);
+                Post(CompleteLogStarts);
+            }
         });
 
     /// <summary>Schedules a write of the cleaner checkpoint. Thread-safe.</summary>
     public void WriteCleanerOffsets() => Post(() => Guard(_disk.WriteCleanerOffsets));
+
+    private void CompleteLogStarts()
+    {
+        Action<bool>[] callbacks = [.. _logStartCallbacks];
+        _logStartCallbacks.Clear();
+        var isWritten = false;
+        Guard(() =>
+        {
+            _disk.WriteLogStarts();
+            isWritten = true;
+        });
+        Array.ForEach(callbacks, done => done(isWritten));
+    }
 
     private void CompleteLogRemovals()
     {

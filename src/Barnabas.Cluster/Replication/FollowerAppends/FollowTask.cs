@@ -10,9 +10,9 @@ namespace Barnabas.Cluster.Replication.FollowerAppends;
 
 /// <summary>The position that a follower sends to its leader. Immutable.</summary>
 /// <param name="LeaderEpoch">The current leader epoch that the follower knows.</param>
-/// <param name="EndOffset">The fetch offset.</param>
+/// <param name="EndOffset">The fetch offset, which confirms that all earlier records are stored.</param>
 /// <param name="LastEpoch">The epoch of its last record, or -1 for an empty log.</param>
-/// <param name="StartOffset">Its log start offset.</param>
+/// <param name="StartOffset">Its stored log start offset.</param>
 public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, int LastEpoch, long StartOffset)
 {
     /// <summary>Returns a replica's position from its published view. Thread-safe.</summary>
@@ -27,17 +27,24 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
         }
 
         // A fetch from beyond a hole would admit this replica to the ISR.
-        var endOffset = holeOffset >= 0 ? holeOffset : view.LogEndOffset;
-        return new FollowerPosition(state.LeaderEpoch, endOffset, view.Epochs.GetEpochAt(endOffset - 1), view.LogStartOffset);
+        var endOffset = Math.Min(holeOffset >= 0 ? holeOffset : view.LogEndOffset, replica.Syncs.PublishedEndOffset);
+        var startOffset = Math.Min(view.LogStartOffset, replica.Flushes.GetStoredLogStart(view.LogStartOffset));
+        return new FollowerPosition(state.LeaderEpoch, endOffset, view.Epochs.GetEpochAt(endOffset - 1), startOffset);
     }
 }
 
 /// <summary>
-/// Applies one partition's fetch response to the follower's log. Owned by the shard from posting until <paramref name="done"/> runs there,
-/// then reused by its creator.
+/// Applies one partition's fetch response to the follower's log, and waits until its records are stored, so that the next fetch confirms
+/// them. Owned by the shard from posting until <paramref name="done"/> runs there, then reused by its creator.
 /// </summary>
 public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopTask
 {
+    // The leader's other partitions wait for this task, and may be on a disk that does not hang.
+    private const long MaxSyncWaitMs = 500;
+
+    private LoopTimer? _timeout;
+    private Action? _endWait;
+
     public Replica Replica => replica;
 
     /// <summary>The position that was sent to the leader.</summary>
@@ -67,8 +74,8 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public RemotePrefix? Prefix { get; set; }
 
     /// <summary>
-    /// The result. REPLICA_NOT_AVAILABLE means that a job is using the log's files or a flush is pending, and the task should run again
-    /// soon. After any other error, fetch again later.
+    /// The result. REPLICA_NOT_AVAILABLE means that a truncation must wait for the log's files, and the task should run again soon.
+    /// After any other error, fetch again later.
     /// </summary>
     public ErrorCode Error { get; private set; }
 
@@ -78,15 +85,23 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// <summary>Records that the leader of an epoch lacks no records, so that its log may replace this one. Thread-safe.</summary>
     public void OnLeaderComplete(int leaderEpoch) => replica.Following.CompleteLeaderEpoch = leaderEpoch;
 
-    /// <summary>Makes the next run apply only the leader's offsets, after a run that has succeeded.</summary>
-    public void PrepareOffsetUpdate(long highWatermark, long logStartOffset)
-    {
-        Requested = FollowerPosition.From(replica) with { LeaderEpoch = Requested.LeaderEpoch };
-        Diverging = null;
-        ResetsLog = false;
-        HighWatermark = highWatermark;
-        LogStartOffset = logStartOffset;
-    }
+    /// <summary>
+    /// Whether the replica's position lags behind its log, because a sync or a checkpoint is running. A fetch would then return records
+    /// that the log already has, so it waits for <see cref="WhenStored"/>. Thread-safe.
+    /// </summary>
+    public bool IsStoring =>
+        replica.Failure is null && (replica.View.LogEndOffset > replica.Syncs.PublishedEndOffset || !replica.Flushes.IsLogStartStored);
+
+    /// <summary>Runs an action on the shard when the replica has stored its log, or is offline. Thread-safe.</summary>
+    public void WhenStored(Action action) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                replica.Touch();
+                replica.PublishStaged();
+                replica.Syncs.WhenStored(action);
+            })
+        );
 
     /// <inheritdoc/>
     public override void Run()
@@ -119,15 +134,23 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         }
 
         Records = default;
-        var awaitsFlush = replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < replica.Log.LogEndOffset;
-        if (Error == ErrorCode.None && (awaitsFlush || !replica.Flushes.IsLogStartStored))
+
+        // A checkpoint of the log start offset can take much longer than a sync.
+        if (Error != ErrorCode.None || !IsStoring || !replica.Flushes.IsLogStartStored)
         {
-            // The next fetch confirms that all earlier records, or the log start offset, are on disk. A log may need several truncations,
-            // so the high watermark of a diverging response must not apply to the records that remain.
-            PrepareOffsetUpdate(Diverging is null && !ResetsLog ? HighWatermark : -1, LogStartOffset);
-            Error = ErrorCode.ReplicaNotAvailable;
+            done(this);
+            return;
         }
 
+        _endWait ??= EndWait;
+        (_timeout ??= new LoopTimer(replica.Shard.Loop, _endWait)).Set(MaxSyncWaitMs);
+        replica.Syncs.WhenStored(_endWait);
+    }
+
+    private void EndWait()
+    {
+        _timeout!.Cancel();
+        replica.Syncs.StopWaiting(_endWait!);
         done(this);
     }
 

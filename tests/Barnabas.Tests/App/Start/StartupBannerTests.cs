@@ -19,7 +19,7 @@ public sealed class StartupBannerTests
               node        1
               clients     127.0.0.1:9092
               data        /d
-              durability  page cache: acknowledged when written
+              durability  disk: acknowledged when flushed
               ready in    98 ms
 
             """,
@@ -51,10 +51,10 @@ public sealed class StartupBannerTests
     }
 
     [Fact]
-    public void Banner_shows_flush_on_ack()
+    public void Banner_shows_that_syncing_is_off()
     {
-        var config = BrokerConfig.FromSettings(new KeyValuePair<string, string>("barnabas.flush.on.ack", "true"));
-        Assert.Contains("disk: acknowledged when flushed", StartupBanner.Format(config, CreateBroker(), 1));
+        var config = BrokerConfig.FromSettings(new KeyValuePair<string, string>("barnabas.flush.on.ack", "false"));
+        Assert.Contains("page cache: acknowledged when written", StartupBanner.Format(config, CreateBroker(), 1));
     }
 
     [Fact]

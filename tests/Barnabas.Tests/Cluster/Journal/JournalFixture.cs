@@ -119,6 +119,25 @@ internal sealed class JournalFixture : IDisposable
         Host.Pump();
     }
 
+    /// <summary>Stops the journal, and returns whether that has ended.</summary>
+    public bool Stop()
+    {
+        var hasStopped = false;
+        Journal.Stop(() => hasStopped = true);
+        Host.Pump();
+        return hasStopped;
+    }
+
+    /// <summary>Makes the disk full for the files with this suffix.</summary>
+    public void FailWrites(string suffix) =>
+        Disk.Before = (call, path) =>
+        {
+            if (call == "write" && path.EndsWith(suffix, StringComparison.Ordinal))
+            {
+                throw new DiskFullException("no space", 28);
+            }
+        };
+
     /// <summary>Returns the offsets that a consumer reads.</summary>
     public static long[] Read(LogView view) => [.. LogFixture.ReadAll(view, view.LogStartOffset).Select(batch => batch.BaseOffset)];
 

@@ -12,11 +12,9 @@ using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Cluster.Journal;
 
-/// <summary>Checks when a running broker uses the shared journal, and what it acknowledges, serves and delays meanwhile.</summary>
+/// <summary>Checks when topics that do not sync use the shared journal, and what a broker serves and delays meanwhile.</summary>
 public sealed class SharedJournalTests
 {
-    private static readonly LogConfig Durable = new() { FlushOnAck = true };
-
     [Fact]
     public void Turn_writes_once_and_readers_get_the_batches_from_the_cache()
     {
@@ -98,56 +96,12 @@ public sealed class SharedJournalTests
     }
 
     [Fact]
-    public void Concurrent_flushes_start_to_share_one_sync_and_wait_for_it()
-    {
-        using var fixture = new JournalFixture(JournalMode.Auto, partitions: 8, Durable);
-        var appends = fixture.Post();
-        var wereAcknowledged = true;
-        fixture.Disk.Before = (call, _) => wereAcknowledged = call == "sync" ? appends.Any(a => a.Result is not null) : wereAcknowledged;
-        fixture.Host.Pump();
-        Assert.False(wereAcknowledged);
-        Assert.All(appends, append => Assert.Equal(ErrorCode.None, append.Result));
-        Assert.Equal((0, 1), fixture.Count("sync"));
-
-        // The segments must be durable before the journal that made their records durable is deleted.
-        fixture.Host.Advance(JournalFixture.CheckpointMs);
-        Assert.Equal(8, fixture.Disk.Calls.TakeWhile(made => made.Call != "delete").Count(made => made is ("sync", [.., 'l', 'o', 'g'])));
-    }
-
-    [Fact]
-    public void Journal_sync_does_not_acknowledge_records_that_follow_an_unflushed_direct_write()
-    {
-        using var fixture = new JournalFixture(JournalMode.On, partitions: 1, Durable) { Mode = JournalMode.Off };
-        var direct = fixture.Post()[0];
-        fixture.Host.Run(fixture.Shard.Loop);
-        fixture.Mode = JournalMode.On;
-        var journaled = fixture.Post()[0];
-        fixture.Host.Run(fixture.Shard.Loop);
-        fixture.Host.Run(fixture.Journal.Loop);
-        fixture.Host.Run(fixture.Shard.Loop);
-        Assert.Equal((null, null), (direct.Result, journaled.Result));
-        fixture.Host.Pump();
-        Assert.Equal((ErrorCode.None, ErrorCode.None), (direct.Result, journaled.Result));
-    }
-
-    [Fact]
-    public void Failed_sync_acknowledges_nothing_and_keeps_the_journal()
-    {
-        using var fixture = new JournalFixture(JournalMode.On, partitions: 2, Durable);
-        fixture.Disk.Before = (call, _) => _ = call == "sync" ? throw new IOException("I/O error") : "";
-        Assert.All(fixture.Append(), append => Assert.Null(append.Result));
-        Assert.NotNull(fixture.Health.Failure);
-        Assert.True(Stop(fixture));
-        Assert.Single(Directory.GetFiles(fixture.JournalPath));
-    }
-
-    [Fact]
     public void Full_journal_disk_falls_back_to_the_segments()
     {
         using var fixture = new JournalFixture(JournalMode.On, partitions: 2);
         fixture.Append();
         fixture.Disk.PartialWriteBytes = 100;
-        FailWrites(fixture, ".journal");
+        fixture.FailWrites(".journal");
         Assert.All(fixture.Append(), append => Assert.Equal(ErrorCode.None, append.Result));
         fixture.Crash();
         fixture.Disk.Before = null;
@@ -161,7 +115,7 @@ public sealed class SharedJournalTests
         using var fixture = new JournalFixture(JournalMode.On, partitions: 2);
         fixture.Append();
         var first = Assert.Single(Directory.GetFiles(fixture.JournalPath));
-        FailWrites(fixture, ".log");
+        fixture.FailWrites(".log");
         fixture.Host.Advance(JournalFixture.CheckpointMs);
         fixture.Host.Advance(JournalFixture.CheckpointMs);
         Assert.True(File.Exists(first));
@@ -193,7 +147,7 @@ public sealed class SharedJournalTests
                 fixture.Host.Advance(JournalFixture.CheckpointMs);
                 break;
             case "shutdown":
-                Assert.True(Stop(fixture));
+                Assert.True(fixture.Stop());
                 break;
             default:
                 fixture.Crash();
@@ -210,8 +164,8 @@ public sealed class SharedJournalTests
     {
         using var fixture = new JournalFixture(JournalMode.On, partitions: 2);
         fixture.Append();
-        FailWrites(fixture, ".log");
-        Assert.True(Stop(fixture));
+        fixture.FailWrites(".log");
+        Assert.True(fixture.Stop());
         Assert.NotNull(fixture.Health.Failure);
         Assert.True(fixture.Journal.HasLeftFile);
         fixture.Crash();
@@ -258,30 +212,6 @@ public sealed class SharedJournalTests
                 CompactionPlan.Create(replica.View, replica.State.Config, fixture.Host.WallMs)!,
                 new CompactionOptions(replica.State.Config, fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2))
             );
-    }
-
-    [Fact]
-    public void Flush_during_a_checkpoint_completes_with_the_old_file_synced()
-    {
-        using var fixture = new JournalFixture(JournalMode.On, partitions: 1, new LogConfig { FlushMessages = 3 });
-        fixture.Turn(fixture.Replicas[0].Flushes.FlushSoon);
-        fixture.Append();
-        var first = Assert.Single(Directory.GetFiles(fixture.JournalPath));
-        fixture.Disk.Calls.Clear();
-
-        // The checkpoint is held before it syncs the segments, while the third record asks for a flush of all three.
-        fixture.Journal.RequestDrain();
-        RunJournalAndShard();
-        var third = fixture.Post(0, 0)[1];
-        RunJournalAndShard();
-        Assert.Equal(ErrorCode.None, third.Result);
-        Assert.Contains(("sync", first), fixture.Disk.Calls);
-
-        void RunJournalAndShard() => Repeat(3, () =>
-            {
-                fixture.Host.Run(fixture.Journal.Loop);
-                fixture.Host.Run(fixture.Shard.Loop);
-            });
     }
 
     [Fact]
@@ -342,21 +272,4 @@ public sealed class SharedJournalTests
             action();
         }
     }
-
-    private static bool Stop(JournalFixture fixture)
-    {
-        var hasStopped = false;
-        fixture.Journal.Stop(() => hasStopped = true);
-        fixture.Host.Pump();
-        return hasStopped;
-    }
-
-    private static void FailWrites(JournalFixture fixture, string suffix) =>
-        fixture.Disk.Before = (call, path) =>
-        {
-            if (call == "write" && path.EndsWith(suffix, StringComparison.Ordinal))
-            {
-                throw new DiskFullException("no space", 28);
-            }
-        };
 }

@@ -18,7 +18,6 @@ public sealed class CatchUpTests
         Assert.True(fixture.Replica.Following.HasCaughtUp);
     }
 
-    /// <summary>The task runs again after the flush. That run has no high watermark, which must not count as reached.</summary>
     [Theory, InlineData(false), InlineData(true)]
     public void Follower_that_discards_its_log_has_not_caught_up(bool diverges)
     {
@@ -32,8 +31,6 @@ public sealed class CatchUpTests
             ResetsLog = !diverges,
             Diverging = diverges ? new EpochEntry(3, 0) : null,
         };
-        fixture.Turn(task.Run);
-        Assert.Equal(ErrorCode.ReplicaNotAvailable, task.Error);
         fixture.Turn(task.Run);
         Assert.Equal((ErrorCode.None, 5L, false), (task.Error, fixture.View.LogEndOffset, fixture.Replica.Following.HasCaughtUp));
     }

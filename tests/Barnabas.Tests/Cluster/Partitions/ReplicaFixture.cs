@@ -18,7 +18,8 @@ namespace Barnabas.Tests.Cluster.Partitions;
 internal sealed class ReplicaFixture : IDisposable
 {
     private readonly LogFixture _fixture;
-    private readonly PumpHost _host = new();
+    private readonly PumpHost _host = new(),
+        _diskHost = new();
     private readonly PartitionShard _shard;
 
     public ReplicaFixture(LogConfig? config = null, bool isLeader = true, params int[] isr)
@@ -31,7 +32,7 @@ internal sealed class ReplicaFixture : IDisposable
         var health = new DirectoryHealth("", (_, e) => throw e);
         _shard = new PartitionShard(0, new Loop("shard", _host, _host), health);
         var disk = new MaintenanceDisk(health, () => Checkpointed.Add(Replica!.Log.RecoveryPoint), () => { }, () => { }, () => { });
-        _shard.Maintenance = new LogMaintenance(new Loop("maintenance", _host, _host), () => [], new MaintenanceIntervals(), disk);
+        _shard.Maintenance = new LogMaintenance(new Loop("maintenance", _diskHost, _host), () => [], new MaintenanceIntervals(), disk);
         var state = new ReplicaState(isLeader ? 1 : 2, 5, 1, isr, 3, isLeader, config ?? LogConfig.Default);
         _shard.ExtensionFactories = [MirrorLeader.CreateIfConfigured];
         Replica = new Replica(_shard, new Uuid(1, 1), _fixture.Log, 0, 1, state);
@@ -41,6 +42,9 @@ internal sealed class ReplicaFixture : IDisposable
 
     /// <summary>The checkpointed recovery points, in order.</summary>
     public List<long> Checkpointed { get; } = [];
+
+    /// <summary>Whether syncs, flushes and checkpoints stay in their queue.</summary>
+    public bool HoldsDisk { get; set; }
 
     public LogView View => Replica.View;
 
@@ -52,10 +56,22 @@ internal sealed class ReplicaFixture : IDisposable
             _shard.Loop.Post(new ActionTask(action));
         }
 
-        _host.Pump();
+        Pump();
     }
 
-    public void Advance(long ms) => _host.Advance(ms);
+    public void Advance(long ms)
+    {
+        _host.Advance(ms);
+        _diskHost.Advance(ms, pumps: false);
+        Pump();
+    }
+
+    /// <summary>Runs the work that <see cref="HoldsDisk"/> has held.</summary>
+    public void ReleaseDisk()
+    {
+        HoldsDisk = false;
+        Pump();
+    }
 
     public void UpdateState(Func<ReplicaState, ReplicaState> change) => Turn(() => Replica.UpdateState(change(Replica.State)));
 
@@ -93,10 +109,12 @@ internal sealed class ReplicaFixture : IDisposable
         long leaderStart = 0,
         int? lastEpoch = null,
         Action? then = null,
-        int records = 1
+        int records = 1,
+        byte[]? batch = null
     )
     {
-        var batch = LogFixture.Batch(records, new BatchOptions { BaseOffset = offset });
+        batch ??= LogFixture.Batch(records, new BatchOptions());
+        BatchStamp.SetBaseOffset(batch, offset);
         BatchStamp.SetPartitionLeaderEpoch(batch, epoch);
         var lease = LogFixture.Lease(batch);
         var error = ErrorCode.UnknownServerError;
@@ -139,6 +157,11 @@ internal sealed class ReplicaFixture : IDisposable
         return error;
     }
 
+    private void Pump()
+    {
+        while (_host.Step() || (!HoldsDisk && _diskHost.Step())) { }
+    }
+
     private LeaderResponse CreateResponse(int? leaderEpoch, long? fetchOffset, long leaderStart) =>
         new(
             leaderEpoch ?? Replica.State.LeaderEpoch,
@@ -160,13 +183,13 @@ internal sealed class ReplicaFixture : IDisposable
     {
         private readonly PartitionAppend _part;
 
-        public Produced(Replica replica, bool committed, int timeoutMs)
+        public Produced(Replica replica, bool committed, int timeoutMs, bool isAwaited = true)
         {
             var batch = LogFixture.Batch(1, new BatchOptions());
             _part = new PartitionAppend { Replica = replica };
             _part.ReplaceBatch(batch);
             Task = new AppendTask();
-            Task.Begin(replica.Shard, this, committed, timeoutMs);
+            Task.Begin(replica.Shard, this, committed, timeoutMs, isAwaited);
             Task.Add(_part);
             Arm(1);
         }

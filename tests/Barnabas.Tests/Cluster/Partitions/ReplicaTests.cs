@@ -341,7 +341,7 @@ public sealed class ReplicaTests
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isr: [1, 2]);
         Assert.Equal(ErrorCode.None, fixture.Append(committed: false).Result);
-        Assert.Equal((0L, 1L), (fixture.View.HighWatermark, fixture.Replica.Log.RecoveryPoint));
+        Assert.Equal((0L, 1L), (fixture.View.HighWatermark, fixture.Replica.Log.DurableEndOffset));
     }
 
     [Fact]
@@ -486,7 +486,7 @@ public sealed class ReplicaTests
         using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, isr: [1, 2]);
         fixture.Replicate(epoch: 1, offset: 0);
         fixture.Replicate(epoch: 2, offset: 1);
-        fixture.Replicate(epoch: 4, offset: 2);
+        fixture.Replicate(epoch: 4, offset: 2, then: fixture.Replica.Flushes.FlushSoon);
         Assert.Equal((3L, 0), (fixture.Replica.Log.RecoveryPoint, fixture.Checkpointed.Count));
         fixture.Truncate(epoch: 3, endOffset: 7);
         Assert.Equal([2L], fixture.Checkpointed);
