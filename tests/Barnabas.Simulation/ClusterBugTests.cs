@@ -38,7 +38,7 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         (ReplicationBug.PowerLossKeepsIsr, Invariant.LeaderComplete),
         (ReplicationBug.OutOfSyncElected, Invariant.LeaderComplete),
         (ReplicationBug.IsrShrinkUnconfirmed, Invariant.LeaderComplete),
-        (ReplicationBug.FollowerNotFlushed, Invariant.LeaderComplete),
+        (ReplicationBug.FollowerNotFlushed, Invariant.LogDurable),
         (ReplicationBug.StaleIsrChangeAccepted, Invariant.LeaderComplete),
     ];
 
@@ -134,8 +134,9 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
             ReplicationBug.FollowerNotFlushed => new()
             {
                 FlushesOnAck = true,
-                ElectionMean = 500,
-                PowerLossMean = 100,
+                ElectionMean = 150,
+                PowerLossMean = 400,
+                SlowSyncMean = 200,
             },
             _ => null,
         };

@@ -20,6 +20,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         "power loss",
         "process crash",
         "records deleted",
+        "slow sync",
     ];
 
     [Fact]

@@ -20,8 +20,9 @@ internal sealed record FollowerReply(
 );
 
 /// <summary>
-/// Replaces the production fetcher, on both the follower's and the leader's side. Sends one request at a time and retries after a timeout.
-/// Late responses are still passed to the replica. Owned by the simulator's thread.
+/// Replaces the transport of fetches, on both the follower's and the leader's side. The production <see cref="FollowerPosition"/> and
+/// <see cref="FollowTask"/> decide what a follower confirms, and when. Sends one request at a time and retries after a timeout. Late
+/// responses are still passed to the replica. Owned by the simulator's thread.
 /// </summary>
 internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, Randomness random)
 {
@@ -30,6 +31,7 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
     private readonly Dictionary<int, long> _servedUs = [];
     private long _lastRequestId;
     private bool _isScheduled;
+    private FollowTask? _task;
 
     /// <summary>Schedules a fetch from the leader, if there is one.</summary>
     public void FetchSoon()
@@ -86,28 +88,28 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
             return;
         }
 
-        replica.PublishStaged();
-        var view = replica.View;
-        if (
-            replica.State.Config.FlushOnAck
-            && replica.Log.DurableEndOffset < view.LogEndOffset
-            && world.Bug != ReplicationBug.FollowerNotFlushed
-        )
+        // The end of the task sends the next fetch.
+        if (IsBusy(replica))
         {
-            // A fetch acknowledges everything below its offset, so the log must be flushed first.
-            FetchSoon();
             return;
+        }
+
+        var position = FollowerPosition.From(replica);
+        if (world.Bug == ReplicationBug.FollowerNotFlushed)
+        {
+            position = position with { EndOffset = replica.View.LogEndOffset, LastEpoch = replica.Following.LastEpoch };
         }
 
         var state = replica.State;
         var request = new FollowerRequest(
             node.Id,
             node.Incarnation,
-            state.LeaderEpoch,
-            view.LogEndOffset,
-            replica.Following.LastEpoch,
-            view.LogStartOffset
+            position.LeaderEpoch,
+            position.EndOffset,
+            position.LastEpoch,
+            position.StartOffset
         );
+        node.ConfirmedOffset = position.EndOffset;
         var requestId = ++_lastRequestId;
         var leader = world.GetNode(state.LeaderId);
         var incarnation = node.Incarnation;
@@ -217,53 +219,85 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
             }));
     }
 
+    // As in production, a partition has one task at a time, but a new leader epoch does not wait for the task of an earlier one.
+    private bool IsBusy(Replica replica) => _task?.Replica == replica && _task.Requested.LeaderEpoch == replica.State.LeaderEpoch;
+
     // Runs on the follower's node.
-    private void HandleReply(long requestId, FollowerReply reply)
-    {
+    private void HandleReply(long requestId, FollowerReply reply) =>
         node.Post(() =>
         {
-            if (node.Replica is { Failure: null } replica)
+            if (node.Replica is { Failure: null } replica && !IsBusy(replica) && CreateTask(replica, reply) is { } task)
             {
-                HandleReply(replica, reply);
+                _task = task;
+                Run(task);
+            }
+            else
+            {
+                FetchIfLatest(requestId);
             }
         });
-        FetchIfLatest(requestId);
-    }
 
-    private void HandleReply(Replica replica, FollowerReply reply)
+    private FollowTask? CreateTask(Replica replica, FollowerReply reply)
     {
         var (request, result) = (reply.Request, reply.Result);
-        var isPlanted = world.Bug == ReplicationBug.LateResponseApplied;
-        var received = new LeaderResponse(
-            isPlanted ? replica.State.LeaderEpoch : request.LeaderEpoch,
-            isPlanted ? replica.Log.LogEndOffset : request.FetchOffset,
-            isPlanted ? replica.Following.LastEpoch : request.LastEpoch,
-            node.Hold(reply.Bytes),
-            reply.HighWatermark,
-            reply.LogStartOffset
-        );
-        if (result.Diverging is { } diverging)
+        if (result is { Diverging: null, Error: not (ErrorCode.None or ErrorCode.OffsetOutOfRange) })
         {
-            var before = replica.View.LogEndOffset;
-            var error = replica.Following.Truncate(received, diverging);
-            world.Log($"node {node.Id} truncates for {diverging}: {error}, {before} to {replica.Log.LogEndOffset}");
-            if (error == ErrorCode.None && replica.Log.LogEndOffset < before)
+            return null;
+        }
+
+        return new FollowTask(replica, OnTaskDone)
+        {
+            Requested =
+                world.Bug == ReplicationBug.LateResponseApplied
+                    ? FollowerPosition.From(replica)
+                    : new FollowerPosition(request.LeaderEpoch, request.FetchOffset, request.LastEpoch, request.LogStartOffset),
+            Records = node.Hold(reply.Bytes),
+            HighWatermark = reply.HighWatermark,
+            LogStartOffset = reply.LogStartOffset,
+            Diverging = result.Diverging,
+            ResetsLog = result is { Diverging: null, Error: ErrorCode.OffsetOutOfRange },
+        };
+    }
+
+    private void Run(FollowTask task)
+    {
+        var (log, diverging, resetsLog) = (task.Replica.Log, task.Diverging, task.ResetsLog);
+        var before = log.LogEndOffset;
+        node.ConfirmedOffset = diverging is not null || resetsLog ? 0 : node.ConfirmedOffset;
+        task.Run();
+        if (diverging is not null)
+        {
+            world.Log($"node {node.Id} truncates for {diverging}: {task.Error}, {before} to {log.LogEndOffset}");
+            if (log.LogEndOffset < before)
             {
                 world.Faults.Counts.Add("follower truncation");
             }
         }
-        else if (result.Error == ErrorCode.OffsetOutOfRange)
+        else if (resetsLog)
         {
-            var error = replica.Following.ResetToLeaderStart(received);
-            world.Log($"node {node.Id} restarts its log at {reply.LogStartOffset}: {error}");
+            world.Log($"node {node.Id} restarts its log at {task.LogStartOffset}: {task.Error}");
         }
-        else if (result.Error == ErrorCode.None)
+        else if (task.Error != ErrorCode.None)
         {
-            var error = replica.Following.Append(received);
-            if (error != ErrorCode.None)
-            {
-                world.Log($"node {node.Id} cannot append {request}: {error}");
-            }
+            world.Log($"node {node.Id} cannot append at {task.Requested}: {task.Error}");
         }
+    }
+
+    private void OnTaskDone(FollowTask task)
+    {
+        if (task != _task)
+        {
+            return;
+        }
+
+        if (task.Error == ErrorCode.ReplicaNotAvailable && IsBusy(task.Replica))
+        {
+            var incarnation = node.Incarnation;
+            world.Events.After(1 + random.Next(2_000), () => node.Receive(incarnation, () => node.Post(() => Run(task))));
+            return;
+        }
+
+        _task = null;
+        FetchSoon();
     }
 }

@@ -8,6 +8,7 @@ using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
@@ -72,6 +73,9 @@ internal sealed class ReplicaNode
     /// <summary>The replica, created when the first partition state arrives from the controller.</summary>
     public Replica? Replica { get; private set; }
 
+    /// <summary>The offset of this node's latest fetch, or 0 if its log may have been truncated since.</summary>
+    public long ConfirmedOffset { get; set; }
+
     /// <summary>Posts an action to the partition's shard.</summary>
     public void Post(Action action) => _shard.Loop.Post(new ActionTask(action));
 
@@ -102,7 +106,7 @@ internal sealed class ReplicaNode
             checkpoints.WriteCleanerOffsets
         );
         _maintenance = new LogMaintenance(
-            new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock),
+            new Loop($"maintenance {Id}", Loops.CreateHost(20_000, ThreadKind.Disk), _world.Clock),
             _table.Snapshot,
             times,
             disk
@@ -117,7 +121,7 @@ internal sealed class ReplicaNode
                 CacheBytes = SimJournal.CacheBytes,
                 CheckpointMs = SimJournal.CheckpointMs,
             };
-            Loop CreateLoop() => new($"journal {Id}", Loops.CreateHost(20_000), _world.Clock);
+            Loop CreateLoop() => new($"journal {Id}", Loops.CreateHost(20_000, ThreadKind.Disk), _world.Clock);
             _ = new SharedJournal(
                 new JournalDependencies(settings, directory, health, CreateLoop(), CreateLoop(), new Randomness((ulong)Incarnation)),
                 [_shard]
@@ -130,6 +134,10 @@ internal sealed class ReplicaNode
                 ? directory.OpenLog(directory.Partitions[0], Config, _world.Clock.WallMs)
                 : directory.CreateLog(Partition, TopicId, Config, _world.Clock.WallMs)
         ).Log;
+        Invariant.LogDurable.Require(
+            !Config.FlushOnAck || _log.LogEndOffset >= ConfirmedOffset,
+            $"node {Id} has confirmed offset {ConfirmedOffset}, but restarts with log end offset {_log.LogEndOffset}"
+        );
         var incarnation = Incarnation;
         SendToController(() =>
         {
@@ -210,6 +218,7 @@ internal sealed class ReplicaNode
                         replica.UpdateState(state);
                         if (_world.Bug == ReplicationBug.TruncatesToHighWatermark && !state.IsLeader)
                         {
+                            ConfirmedOffset = 0;
                             replica.PublishStaged();
                             replica.Log.TruncateTo(replica.View.HighWatermark);
                             replica.OnLogTruncated();

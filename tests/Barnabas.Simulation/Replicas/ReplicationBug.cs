@@ -50,7 +50,7 @@ internal enum ReplicationBug
     /// <summary>A leader drops a follower from the ISR before the controller has agreed.</summary>
     IsrShrinkUnconfirmed,
 
-    /// <summary>With flush on ack, a follower reports records that it has not flushed.</summary>
+    /// <summary>With flush on ack, a follower reports its log end offset, which in a new leader epoch may not be flushed.</summary>
     FollowerNotFlushed,
 
     /// <summary>The controller accepts an ISR change from an older epoch.</summary>

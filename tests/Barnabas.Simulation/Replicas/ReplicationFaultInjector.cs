@@ -63,6 +63,13 @@ internal sealed class ReplicationFaultInjector(ReplicationWorld world, Randomnes
             failing.Disk.Fault = (operation, _) => Fail(failing, operation);
         }
 
+        if (IsDue(scenario.SlowSyncMean) && Pick() is { } slow)
+        {
+            Counts.Add("slow sync");
+            slow.Loops.DiskDelayUs = random.Next(300_000);
+            world.Events.After(random.Next(300_000), () => slow.Loops.DiskDelayUs = 0);
+        }
+
         if (IsDue(scenario.KillMean) && Pick() is { } killed)
         {
             Kill(killed, isPowerLoss: false);

@@ -28,6 +28,8 @@ internal sealed record ReplicationScenario
 
     public int DiskErrorMean { get; init; }
 
+    public int SlowSyncMean { get; init; }
+
     public int DeleteRecordsMean { get; init; }
 
     /// <summary>The percentage of fetch responses to followers that are delayed.</summary>
@@ -52,6 +54,7 @@ internal sealed record ReplicationScenario
             DiskErrorMean = Mean(2_500, random),
             DeleteRecordsMean = Mean(600, random),
             LateResponsePercent = random.Chance(0.5) ? random.Next(20) : 0,
+            SlowSyncMean = Mean(700, random),
         };
 
     private static int Mean(int steps, Randomness random) => random.Chance(0.3) ? 0 : (steps / 2) + random.Next(steps);
