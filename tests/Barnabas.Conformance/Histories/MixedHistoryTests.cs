@@ -17,6 +17,9 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
 {
     private const int RoundSeconds = 120;
 
+    // As on a large server, nearly every message between loops crosses threads.
+    private const int IoThreads = 16;
+
     private static readonly int Seconds = int.Parse(
         Environment.GetEnvironmentVariable("BARNABAS_MIXED_SECONDS") ?? $"{RoundSeconds}",
         CultureInfo.InvariantCulture
@@ -36,8 +39,8 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
         var monitor = new RunMonitor(Path.Combine(folder, "timeline.txt"));
         var settings = MixedSettings.Create(random);
         Report($"seed {seed}");
-        using var primary = new MixedCluster("primary", 3, folder, settings, monitor);
-        using var standby = new MixedCluster("standby", 1, folder, settings, monitor);
+        using var primary = new MixedCluster("primary", 3, folder, settings, monitor, IoThreads);
+        using var standby = new MixedCluster("standby", 1, folder, settings, monitor, IoThreads);
         MixedNode[] nodes = [.. primary.Nodes, .. standby.Nodes];
         try
         {

@@ -45,29 +45,42 @@ internal sealed partial class LibrdkafkaShareConsumer : IDisposable
     }
 
     /// <summary>Polls once, and commits the acknowledgement that the handler returns for each value and delivery count.</summary>
-    public void Poll(Func<string, int, sbyte> handle)
+    /// <returns>Whether there were records, and the brokers have confirmed all their acknowledgements.</returns>
+    public bool Poll(Func<string, int, sbyte> handle)
     {
         AssertNoError(Poll(_handle, PollMs, out var messages));
         if (messages == 0)
         {
-            return;
+            return false;
         }
 
+        HashSet<int> partitions = [];
         for (nuint i = 0; i < CountMessages(messages); i++)
         {
             var pointer = GetMessage(messages, i);
             var message = Marshal.PtrToStructure<Message>(pointer);
             Assert.Equal(0, message.Error);
+            partitions.Add(message.Partition);
             var type = handle(Marshal.PtrToStringUTF8(message.Value, (int)message.ValueLength), GetDeliveryCount(pointer));
             Assert.Equal(0, Acknowledge(_handle, pointer, type));
         }
 
         DestroyMessages(messages);
         AssertNoError(Commit(_handle, (int)Polling.Limit.TotalMilliseconds, out var results));
-        if (results != 0)
+        if (results == 0)
         {
-            DestroyList(results);
+            return false;
         }
+
+        var list = Marshal.PtrToStructure<PartitionList>(results);
+        var confirmed = Enumerable
+            .Range(0, list.Count)
+            .Select(index => Marshal.PtrToStructure<PartitionResult>(list.Elements + (index * Marshal.SizeOf<PartitionResult>())))
+            .Where(result => result.Error == 0)
+            .Select(result => result.Partition)
+            .ToList();
+        DestroyList(results);
+        return partitions.IsSubsetOf(confirmed);
     }
 
     public void Dispose()
@@ -132,4 +145,21 @@ internal sealed partial class LibrdkafkaShareConsumer : IDisposable
     /// <summary>The first fields of rd_kafka_message_t.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private readonly record struct Message(int Error, nint Topic, int Partition, nint Value, nuint ValueLength);
+
+    /// <summary>rd_kafka_topic_partition_list_t.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct PartitionList(int Count, int Capacity, nint Elements);
+
+    /// <summary>rd_kafka_topic_partition_t.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct PartitionResult(
+        nint Topic,
+        int Partition,
+        long Offset,
+        nint Metadata,
+        nuint MetadataLength,
+        nint Opaque,
+        int Error,
+        nint Private
+    );
 }

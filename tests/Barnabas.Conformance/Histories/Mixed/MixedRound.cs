@@ -1,5 +1,4 @@
 using Barnabas.Base.Seams;
-using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Conformance.Histories.Mixed.Actions;
 using Barnabas.Conformance.Histories.Mixed.Checks;
@@ -15,11 +14,7 @@ namespace Barnabas.Conformance.Histories.Mixed;
 /// </summary>
 internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, MixedCluster standby, RunMonitor monitor, string folder)
 {
-    private static readonly string[] Writers = ["writer-1", "writer-2"],
-        Copiers = ["copier-1", "copier-2"];
-
     private readonly OperationLog _log = new(monitor);
-    private readonly List<ClientThread> _clients = [];
 
     /// <summary>Runs the round, whose faults end at the given time of the run, and returns its figures.</summary>
     public string Run(FaultInjector faults, Randomness random, double endSeconds)
@@ -30,13 +25,14 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
         CreateTopics();
         shares.Configure();
         using var shareClient = new ClientThread("share consumer", monitor, shares.Consume);
+        using var clients = new RoundClients(_log, primary.Bootstrap, topics);
         try
         {
             delayed.SendDistantRecords();
-            StartClients(random, delayed);
+            clients.Start(random, delayed);
             InjectFaults(faults.CreateCycle(), administrator.CreateCycle(), random, endSeconds);
             WaitForActivity(delayed);
-            StopClients();
+            StopClients(clients);
             delayed.CancelDistantRecords(primary, standby);
             delayed.WaitUntilReleased(primary);
             monitor.Note("waiting for the share group");
@@ -44,7 +40,7 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
             ClientThread.Stop(shareClient);
 
             monitor.Note("checking");
-            var logs = CompareReplicas();
+            var logs = ReplicaCheck.CompareAll(primary, topics);
             var coverage = HistoryCheck.Run(_log, primary, topics);
             Assert.True(coverage is { Copies: > 0, Read: > 0, ReadAny: > 0 }, $"insufficient coverage: {coverage}");
             DeletionCheck.Run(_log, primary, topics, administrator.Trimmed);
@@ -59,7 +55,7 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
         }
         catch
         {
-            _clients.ForEach(client => client.Dispose());
+            clients.Dispose();
             _log.Save(Path.Combine(folder, "operations.jsonl"));
             throw;
         }
@@ -69,14 +65,7 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
     {
         primary.WaitUntilReplicated();
         standby.WaitUntilReplicated();
-        primary.Change(async admin =>
-        {
-            var existing = (await admin.Topics.ListAsync().ConfigureAwait(false)).Select(topic => topic.Name);
-            if (topics.Define().ExceptBy(existing, topic => topic.Name).ToList() is { Count: > 0 } missing)
-            {
-                await admin.Topics.CreateAsync(missing).ConfigureAwait(false);
-            }
-        });
+        primary.CreateTopics(topics.Define());
         monitor.Until(() =>
             primary.Nodes.All(node =>
                 topics.Partitions.All(partition =>
@@ -85,18 +74,6 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
             )
         );
         standby.Run("mirror", "create", topics.Mirror, "--from", primary.Bootstrap, "--topics", topics.Pattern, "--replace");
-    }
-
-    private void StartClients(Randomness random, DelayedWorkload delayed)
-    {
-        var bootstrap = primary.Bootstrap;
-        Array.ForEach(Writers, name => Start(name, new Writer(_log, bootstrap, topics, random.Split(), name).WriteTransactions));
-        Array.ForEach(Copiers, name => Start(name, new Copier(_log, bootstrap, topics, random.Split(), name).Copy));
-        Start("idempotent", new Writer(_log, bootstrap, topics, random.Split(), "idempotent").WriteIdempotently);
-        Start("rereader", new Rereader(_log, bootstrap, topics, random.Split()).Read);
-        Start("scheduler", delayed.Write);
-
-        void Start(string name, Action<ClientThread> runInstance) => _clients.Add(new ClientThread(name, monitor, runInstance));
     }
 
     // Each step runs an administrative action concurrently with a fault. A slow host gets more time, so that each kind occurs.
@@ -175,47 +152,14 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
         }
     }
 
-    private void StopClients()
+    private void StopClients(RoundClients clients)
     {
         // Otherwise, a slow host would have no records left to compare.
         primary.Change(admin =>
             admin.Configs.SetAsync(ConfigResource.Topic(topics.Aged), new Dictionary<string, string?> { ["retention.ms"] = "-1" })
         );
-        monitor.Note("stopping the clients");
-        ClientThread.Stop(_clients);
-        var fenced = 0;
-        List<ClientThread> successors =
-        [
-            .. Writers
-                .Concat(Copiers)
-                .Select(name => new ClientThread(name, monitor, thread =>
-                {
-                    using var producer = new RecordingProducer(_log, primary.Bootstrap, name, isTransactional: true);
-                    producer.Init();
-                    Interlocked.Increment(ref fenced);
-                    thread.Pause(Timeout.Infinite);
-                })),
-        ];
-        _clients.AddRange(successors);
-        monitor.Until(() => Volatile.Read(ref fenced) == successors.Count, "the end of all transactions");
-        ClientThread.Stop(successors);
+        clients.Stop();
     }
-
-    private Dictionary<TopicPartition, ReplicaLog> CompareReplicas() =>
-        topics.Partitions.ToDictionary(
-            partition => partition,
-            partition =>
-            {
-                var logs = primary.Nodes.Select(node => primary.ReadReplica(node, partition)).ToList();
-                foreach (var other in logs.Skip(1))
-                {
-                    ReplicaCheck.AssertIdentical(logs[0], other, isCompacted: partition.Topic == topics.Keyed);
-                    ReplicaCheck.AssertSameEpochs(logs[0], other);
-                }
-
-                return logs[0];
-            }
-        );
 
     private void DeleteTopics(MixedCluster cluster)
     {

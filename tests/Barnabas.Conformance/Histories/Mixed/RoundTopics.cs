@@ -58,6 +58,7 @@ internal sealed class RoundTopics(int round)
             Define(Later, ("barnabas.schedule.target", Events), ("segment.ms", "2000")),
         ];
 
-    private static NewTopic Define(string name, params (string Key, string Value)[] configs) =>
+    /// <summary>Returns the definition of one topic.</summary>
+    public static NewTopic Define(string name, params (string Key, string Value)[] configs) =>
         new(name, PartitionCount) { Configs = configs.ToDictionary() };
 }

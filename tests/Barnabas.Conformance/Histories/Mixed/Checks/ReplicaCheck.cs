@@ -1,8 +1,28 @@
+using Barnabas.Client;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
+
 namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>Compares two logs of a partition in the range that both have. Each log is cleaned separately. Stateless.</summary>
 internal static class ReplicaCheck
 {
+    /// <summary>Compares all replicas of topics that no client writes to, and returns the logs of the first node.</summary>
+    public static Dictionary<TopicPartition, ReplicaLog> CompareAll(MixedCluster cluster, RoundTopics topics) =>
+        topics.Partitions.ToDictionary(
+            partition => partition,
+            partition =>
+            {
+                var logs = cluster.Nodes.Select(node => cluster.ReadReplica(node, partition)).ToList();
+                foreach (var other in logs.Skip(1))
+                {
+                    AssertIdentical(logs[0], other, isCompacted: partition.Topic == topics.Keyed);
+                    AssertSameEpochs(logs[0], other);
+                }
+
+                return logs[0];
+            }
+        );
+
     /// <summary>Requires the same batches or, in compacted logs, the same record at each offset that both logs have kept.</summary>
     public static void AssertSameRecords(ReplicaLog expected, ReplicaLog actual, bool isCompacted)
     {

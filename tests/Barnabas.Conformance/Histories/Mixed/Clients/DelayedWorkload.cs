@@ -17,10 +17,14 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
 
     private readonly Dictionary<string, (long NotBeforeMs, int MinReleases, int MaxReleases)> _expected = [];
     private readonly List<string> _distant = [];
-    private int _timelyCancels;
+    private int _timelyCancels,
+        _flushes;
 
     /// <summary>The number of cancels that were acknowledged before the due time. Any thread may read it.</summary>
     public int TimelyCancels => Volatile.Read(ref _timelyCancels);
+
+    /// <summary>How often all records that the client had sent were acknowledged. Any thread may read it.</summary>
+    public int Flushes => Volatile.Read(ref _flushes);
 
     private static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
@@ -45,6 +49,7 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
             }
 
             Flush(producer);
+            Interlocked.Increment(ref _flushes);
             if (name is not null)
             {
                 var isTimely = NowMs < _expected[name].NotBeforeMs;

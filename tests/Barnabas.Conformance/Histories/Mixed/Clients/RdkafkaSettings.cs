@@ -37,8 +37,9 @@ internal static class RdkafkaSettings
             FetchErrorBackoffMs = 200,
         };
 
+    // A rebootstrap after an outage of all nodes would drop the brokers, which causes the hangs that RdkafkaHandle describes.
     private static ClientConfig CreateClient(string bootstrap) =>
-        new(new Dictionary<string, string> { ["enable.sparse.connections"] = "false" })
+        new(new Dictionary<string, string> { ["enable.sparse.connections"] = "false", ["metadata.recovery.strategy"] = "none" })
         {
             BootstrapServers = bootstrap,
             ReconnectBackoffMaxMs = 500,

@@ -14,7 +14,13 @@ internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, Ru
         Release = 2;
 
     private readonly HashSet<string> _delivered = [],
-        _accepted = [];
+        _accepted = [],
+        _confirmed = [],
+        _repeated = [];
+    private int _confirmedCount;
+
+    /// <summary>The number of records whose acceptance the broker has confirmed. Any thread may read it.</summary>
+    public int ConfirmedCount => Volatile.Read(ref _confirmedCount);
 
     /// <summary>Makes the group read all committed records. Faults alone never reach its delivery limit.</summary>
     public void Configure() =>
@@ -36,18 +42,31 @@ internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, Ru
         using var consumer = new LibrdkafkaShareConsumer(cluster.Bootstrap, Group, topics.Events);
         while (thread.Pause(50))
         {
-            consumer.Poll(
+            List<string> pending = [];
+            var isConfirmed = consumer.Poll(
                 (name, _) =>
                 {
+                    if (_confirmed.Contains(name))
+                    {
+                        monitor.Note($"the share group has received {name} after its confirmed acceptance");
+                        _repeated.Add(name);
+                    }
+
                     if (_delivered.Add(name) && _delivered.Count % 10 == 0)
                     {
                         return Release;
                     }
 
                     _accepted.Add(name);
+                    pending.Add(name);
                     return Accept;
                 }
             );
+            if (isConfirmed)
+            {
+                _confirmed.UnionWith(pending);
+                Volatile.Write(ref _confirmedCount, _confirmed.Count);
+            }
         }
     }
 
@@ -66,4 +85,8 @@ internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, Ru
         Assert.True(_delivered.IsSubsetOf(names), $"the share group received {string.Join(", ", _delivered.Except(names).Take(20))}");
         return names.Count;
     }
+
+    /// <summary>Requires that no record was delivered after its confirmed acceptance. A paused leader that resumes may do that.</summary>
+    public void AssertNotRepeated() =>
+        Assert.True(_repeated.Count == 0, $"the share group received accepted records again: {string.Join(", ", _repeated.Take(20))}");
 }

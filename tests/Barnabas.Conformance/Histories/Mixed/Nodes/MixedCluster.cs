@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Conformance.Histories.Mixed.Checks;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
@@ -12,13 +13,17 @@ namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 /// </summary>
 internal sealed class MixedCluster : IDisposable
 {
-    // As on a large server, nearly every message between loops crosses threads.
-    private const int IoThreads = 16;
-
     private readonly RunMonitor _monitor;
     private readonly Admin _admin;
 
-    public MixedCluster(string name, int count, string folder, Dictionary<string, string> settings, RunMonitor monitor)
+    public MixedCluster(
+        string name,
+        int count,
+        string folder,
+        Dictionary<string, string> settings,
+        RunMonitor monitor,
+        int? ioThreads = null
+    )
     {
         _monitor = monitor;
         Store = Directory.CreateDirectory(Path.Combine(folder, $"{name}-store")).FullName;
@@ -28,13 +33,13 @@ internal sealed class MixedCluster : IDisposable
             settings,
             getDataFolder: GetFolder,
             getNodeSettings: GetSettings,
-            ioThreads: IoThreads
+            ioThreads: ioThreads
         );
         Nodes = [.. brokers.Select((broker, index) => new MixedNode($"{name}-{index + 1}", index + 1, broker, httpPorts[index], monitor))];
         Bootstrap = string.Join(',', brokers.Select(broker => broker.Bootstrap));
         _admin = new Admin(new AdminOptions { BootstrapServers = Bootstrap, CallTimeout = TimeSpan.FromSeconds(10) });
 
-        string GetFolder(int id) => Path.Combine(folder, $"{name}-{id}");
+        string GetFolder(int id) => GetDataFolder(name, id, folder);
 
         Dictionary<string, string> GetSettings(int id) =>
             new(MixedSettings.CreateReplication(count))
@@ -51,6 +56,9 @@ internal sealed class MixedCluster : IDisposable
 
     /// <summary>The directory of the second tier.</summary>
     public string Store { get; }
+
+    /// <summary>Returns the folder with the log directories of a node.</summary>
+    public static string GetDataFolder(string name, int id, string folder) => Path.Combine(folder, $"{name}-{id}");
 
     /// <summary>Repeats an administrative call until it succeeds, and returns its result.</summary>
     public T Call<T>(Func<Admin, Task<T>> call, [CallerArgumentExpression(nameof(call))] string description = "")
@@ -78,6 +86,17 @@ internal sealed class MixedCluster : IDisposable
             },
             description
         );
+
+    /// <summary>Creates the topics. A retry omits those that an earlier attempt has created.</summary>
+    public void CreateTopics(NewTopic[] topics) =>
+        Change(async admin =>
+        {
+            var existing = (await admin.Topics.ListAsync().ConfigureAwait(false)).Select(topic => topic.Name);
+            if (topics.ExceptBy(existing, topic => topic.Name).ToList() is { Count: > 0 } missing)
+            {
+                await admin.Topics.CreateAsync(missing).ConfigureAwait(false);
+            }
+        });
 
     /// <summary>Runs a <c>barnabas</c> command once.</summary>
     public CommandResult TryRun(params string[] arguments)

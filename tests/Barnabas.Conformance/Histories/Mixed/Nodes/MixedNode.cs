@@ -52,8 +52,8 @@ internal sealed partial class MixedNode : IDisposable
 
     public static string[] GetLogDirectories(string dataFolder) => [Path.Combine(dataFolder, "a"), Path.Combine(dataFolder, "b")];
 
-    /// <summary>Ends the process with SIGTERM or SIGKILL. Its counters end with it, so they are checked first.</summary>
-    public void Stop(bool isClean)
+    /// <summary>Permits the process to exit. Its counters end with it, so they are checked first.</summary>
+    public void ExpectExit()
     {
         AssertHealthy();
         lock (_lock)
@@ -61,7 +61,12 @@ internal sealed partial class MixedNode : IDisposable
             Sample();
             _isRunning = false;
         }
+    }
 
+    /// <summary>Ends the process with SIGTERM or SIGKILL.</summary>
+    public void Stop(bool isClean)
+    {
+        ExpectExit();
         if (isClean)
         {
             var code = Broker.Terminate();
