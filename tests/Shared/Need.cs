@@ -66,6 +66,9 @@ public enum Need
     /// <summary>Wine for 64-bit programs.</summary>
     Wine,
 
+    /// <summary>The mkfs.xfs command.</summary>
+    Xfs,
+
     /// <summary>The strace command.</summary>
     Strace,
 
@@ -189,6 +192,7 @@ public static class Needs
                 or Need.KafkaPython
                 or Need.Node
                 or Need.Wine
+                or Need.Xfs
                 or Need.Strace
                 or Need.OldProcessor
                 or Need.Prometheus
@@ -221,6 +225,7 @@ public static class Needs
             Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
             Need.Browser => IsOnPath("node") && IsOnPath("chromium") && Directory.Exists(Checkout.At("tests/Browser/node_modules")),
             Need.Wine => IsMet(Need.LinuxX64) && IsOnPath("wine") && IsOnPath("wineserver"),
+            Need.Xfs => IsOnPath("mkfs.xfs"),
             Need.Strace => IsOnPath("strace"),
             Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
             Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),

@@ -6,7 +6,7 @@ namespace Barnabas.TestRunner;
 internal static class TestEnvironment
 {
     private const string LongCampaigns =
-        "SIM_SEEDS=1000 CLIENT_SEEDS=200 KILLS=20 HISTORY_SECONDS=60 FULL_DISKS=6 POWER_CUTS=4 FUZZ_FRAMES=2000000 SWAPS=3"
+        "SIM_SEEDS=1000 CLIENT_SEEDS=200 KILLS=20 HISTORY_SECONDS=60 FULL_DISKS=6 POWER_CUTS=200 FUZZ_FRAMES=2000000 SWAPS=3"
         + " MIXED_SECONDS=3600";
 
     /// <summary>Returns null for an empty variable too.</summary>

@@ -6,36 +6,61 @@ using Microsoft.Win32.SafeHandles;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// An ext4 file system on a loop device, on which a test can simulate a power failure. Requires root. Owned by the test that created it,
-/// and removed on disposal.
+/// An ext4 or XFS file system on a loop device, on which a test can simulate a power failure. Requires root. Owned by the test that created
+/// it, and unmounted on disposal.
 /// </summary>
 internal sealed partial class LoopFileSystem : IDisposable
 {
+    public const string Ext4 = "ext4",
+        Xfs = "xfs";
+
     private const uint Shutdown = 0x8004587d; // FS_IOC_SHUTDOWN
     private const uint NoLogFlush = 2;
+    private const int MinXfsMegabytes = 320;
+
+    private static readonly Lazy<string?> Ext4Probe = new(() => Probe(Ext4, 16)),
+        XfsProbe = new(() => Probe(Xfs, MinXfsMegabytes));
+
     private readonly TempFolder folder = new();
+    private readonly string type;
     private bool isMounted;
 
-    /// <summary>Creates and mounts the file system. Its journal is committed only on a sync or after ten minutes.</summary>
-    public LoopFileSystem(int megabytes)
+    /// <summary>Creates and mounts the file system. The journal of ext4 is committed only on a sync or after ten minutes.</summary>
+    /// <param name="megabytes">The size in MiB.</param>
+    /// <param name="type"><see cref="Ext4"/> or <see cref="Xfs"/>.</param>
+    /// <param name="path">The mount point, next to which the image remains after the disposal. By default, both are temporary.</param>
+    public LoopFileSystem(int megabytes, string type = Ext4, string? path = null)
     {
-        using (var image = File.Create(Image))
+        this.type = type;
+        Path = path ?? folder.At("mounted");
+        try
         {
-            image.SetLength((long)megabytes << 20);
-        }
+            using (var image = File.Create(Image))
+            {
+                image.SetLength((long)megabytes << 20);
+            }
 
-        Directory.CreateDirectory(Path);
-        Command.Run("mkfs.ext4", ["-q", "-F", "-E", "lazy_itable_init=0,lazy_journal_init=0", Image]).Succeeded();
-        Mount();
+            string[] options = type == Ext4 ? ["-F", "-E", "lazy_itable_init=0,lazy_journal_init=0"] : [];
+            Command.Run($"mkfs.{type}", ["-q", .. options, Image]).Succeeded();
+            Mount();
+        }
+        catch
+        {
+            folder.Dispose();
+            throw;
+        }
     }
 
     /// <summary>The mount point.</summary>
-    public string Path => folder.At("mounted");
+    public string Path { get; }
 
-    private string Image => folder.At("image");
+    private string Image => $"{Path}.{type}.img";
 
-    /// <summary>The reason why loop file systems are unavailable, or null.</summary>
-    public static string? SkipReason { get; } = Probe();
+    /// <summary>The reason why ext4 on a loop device is unavailable, or null.</summary>
+    public static string? SkipReason => Ext4Probe.Value;
+
+    /// <summary>The reason why XFS on a loop device is unavailable, or null.</summary>
+    public static string? XfsSkipReason => XfsProbe.Value;
 
     /// <summary>Simulates a power failure: unflushed data is lost, and all further writes fail.</summary>
     public void CutPower()
@@ -78,7 +103,7 @@ internal sealed partial class LoopFileSystem : IDisposable
         folder.Dispose();
     }
 
-    private static string? Probe()
+    private static string? Probe(string type, int megabytes)
     {
         if (Needs.GetSkipReason([Need.Linux, Need.Root]) is { } reason)
         {
@@ -87,18 +112,19 @@ internal sealed partial class LoopFileSystem : IDisposable
 
         try
         {
-            using var probe = new LoopFileSystem(16);
+            using var probe = new LoopFileSystem(megabytes, type);
             return null;
         }
         catch (Exception e)
         {
-            return $"cannot mount ext4 on a loop device: {e.Message.Split('\n')[0]}";
+            return $"cannot mount {type} on a loop device: {e.Message.Split('\n')[0]}";
         }
     }
 
     private void Mount()
     {
-        Command.Run("mount", ["-o", "loop,commit=600", Image, Path]).Succeeded();
+        Directory.CreateDirectory(Path);
+        Command.Run("mount", ["-t", type, "-o", type == Ext4 ? "loop,commit=600" : "loop", Image, Path]).Succeeded();
         isMounted = true;
     }
 
@@ -106,12 +132,17 @@ internal sealed partial class LoopFileSystem : IDisposable
     {
         Command.Run("umount", [Path]).Succeeded();
         isMounted = false;
+
+        // A mount namespace that another test has created meanwhile has a copy of the mount, which would keep the file system alive.
+        // Removing the mount point detaches all copies.
+        Directory.Delete(Path);
     }
 
     private static SafeFileHandle Open(string path)
     {
-        const int DirectoryReadOnly = 0x10000;
-        var descriptor = OpenFile(path, DirectoryReadOnly);
+        // A child process that inherited the descriptor would prevent the unmount.
+        const int ReadOnlyCloseOnExec = 0x80000;
+        var descriptor = OpenFile(path, ReadOnlyCloseOnExec);
         return descriptor >= 0
             ? new SafeFileHandle(descriptor, ownsHandle: true)
             : throw new IOException(string.Create(CultureInfo.InvariantCulture, $"open {path}: errno {Marshal.GetLastPInvokeError()}"));
@@ -124,26 +155,4 @@ internal sealed partial class LoopFileSystem : IDisposable
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
     private static partial int IoControl(SafeFileHandle file, nuint request, ref uint argument);
-}
-
-/// <summary>The settings of the power failure tests. Stateless.</summary>
-internal static class PowerCuts
-{
-    private const string Option = "BARNABAS_POWER_CUTS";
-
-    /// <summary>The number of power failures in each test.</summary>
-    public static int Count => int.Parse(Environment.GetEnvironmentVariable(Option) ?? "4", CultureInfo.InvariantCulture);
-
-    /// <summary>The reason to skip the tests, or null.</summary>
-    public static string? SkipReason =>
-        Environment.GetEnvironmentVariable(Option) is null
-            ? $"set {Option} to the number of power failures to simulate"
-            : Target.GetSkipReason([Need.Root]) ?? LoopFileSystem.SkipReason;
-}
-
-/// <summary>A theory that simulates power failures. Skipped, with the reason, if that is not possible.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class PowerCutTheoryAttribute : TheoryAttribute
-{
-    public PowerCutTheoryAttribute() => Skip = PowerCuts.SkipReason;
 }

@@ -1,47 +1,43 @@
-using System.Globalization;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Faults.Load;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Faults;
+namespace Barnabas.Conformance.Faults.PowerCuts;
 
 /// <summary>
-/// Simulates power loss under mixed load: the file system stops accepting writes and discards unflushed data. With flush on
-/// acknowledgement, no acknowledged record may be lost. With Kafka's defaults, metadata and records below the recovery point must survive.
-/// <c>BARNABAS_POWER_CUTS</c> sets the number of rounds. The tests are skipped if it is unset.
+/// Cuts the power of one broker under a saturating load, and compares its logs with a model after each cut. By default, no acknowledged
+/// record may be lost. Without syncs, the metadata and the records below the recovery point must survive.
 /// </summary>
-public sealed class PowerCutTests
+[Trait("Category", "Slow")]
+public sealed class LogPowerCutTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
-    [PowerCutTheory]
-    [InlineData("log.flush.interval.messages", "1", "off")]
-    [InlineData("barnabas.flush.on.ack", "true", "off")]
-    [InlineData("barnabas.flush.on.ack", "true", "on")]
-    [Trait("Category", "Slow")]
-    public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value, string journal) =>
-        Run(
-            new Dictionary<string, string>(GetSettings(journal)) { [key] = value },
-            100,
-            _ => true,
-            (load, disk, broker) =>
-            {
-                CutPower(load, disk, broker);
-                broker.Start();
-                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
-            }
-        );
+    [PowerCutTheory, InlineData(LoopFileSystem.Ext4), InlineData(LoopFileSystem.Xfs)]
+    public void By_default_no_acknowledged_record_is_lost(string fileSystem) => RunWithoutLoss(fileSystem, MixedLoad.BrokerSettings);
 
-    [PowerCutTheory, InlineData("off"), InlineData("on")]
-    [Trait("Category", "Slow")]
-    public void By_default_only_records_above_the_recovery_point_are_lost(string journal)
+    [PowerCutTheory(IsCampaign = true)]
+    [InlineData(LoopFileSystem.Ext4, "off")]
+    [InlineData(LoopFileSystem.Ext4, "on")]
+    [InlineData(LoopFileSystem.Xfs, "off")]
+    [InlineData(LoopFileSystem.Xfs, "on")]
+    public void No_acknowledged_record_is_lost_with_or_without_the_journal(string fileSystem, string journal) =>
+        RunWithoutLoss(fileSystem, new(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal });
+
+    [PowerCutTheory(IsCampaign = true), InlineData(LoopFileSystem.Ext4), InlineData(LoopFileSystem.Xfs)]
+    public void Flush_after_each_message_loses_no_acknowledged_record(string fileSystem) =>
+        RunWithoutLoss(fileSystem, new(GetUnsyncedSettings("off")) { ["log.flush.interval.messages"] = "1" });
+
+    [PowerCutTheory(IsCampaign = true), InlineData("off"), InlineData("on")]
+    public void Without_syncs_only_records_above_the_recovery_point_are_lost(string journal)
     {
         using var writeback = new Writeback(centiseconds: 360_000);
         var lost = 0;
         var recoveryPoint = 0L;
         Run(
-            GetSettings(journal),
+            LoopFileSystem.Ext4,
+            GetUnsyncedSettings(journal),
             3000,
             broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint,
             (load, disk, broker) =>
@@ -58,25 +54,40 @@ public sealed class PowerCutTests
         Assert.True(lost > 0, "no unflushed record was lost, so the simulated power loss had no effect");
     }
 
-    private static Dictionary<string, string> GetSettings(string journal) =>
-        new(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal };
+    private static void RunWithoutLoss(string fileSystem, Dictionary<string, string> settings) =>
+        Run(
+            fileSystem,
+            settings,
+            100,
+            _ => true,
+            (load, disk, broker) =>
+            {
+                CutPower(load, disk, broker);
+                broker.Start();
+                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
+            }
+        );
+
+    private static Dictionary<string, string> GetUnsyncedSettings(string journal) =>
+        new(MixedLoad.BrokerSettings) { ["barnabas.flush.on.ack"] = "false", ["barnabas.log.journal"] = journal };
 
     private static long GetMaxRecoveryPoint(DurabilityGuarantee promise) => promise.RecoveryPoints!.Values.DefaultIfEmpty().Max();
 
     // Each power loss happens after a random number of responses, once the broker meets the precondition.
     private static void Run(
+        string fileSystem,
         Dictionary<string, string> settings,
         int minResponses,
         Func<BrokerProcess, bool> isReady,
         Action<MixedLoad, LoopFileSystem, BrokerProcess> round
     )
     {
-        var rounds = PowerCuts.Count;
+        var rounds = Math.Max(4, PowerCutCampaign.Rounds / 20);
         SeededTestFolder.Run("power", (folder, seed) =>
         {
             var random = new Randomness(seed);
             var load = new MixedLoad(random.Split());
-            using var disk = new LoopFileSystem(megabytes: 512);
+            using var disk = new LoopFileSystem(megabytes: 1024, fileSystem);
             using var broker = BrokerProcess.Start(settings, Path.Combine(disk.Path, "data"));
             try
             {
@@ -111,16 +122,5 @@ public sealed class PowerCutTests
         broker.Kill();
         load.Stop();
         disk.Remount();
-    }
-
-    /// <summary>Sets the kernel's writeback interval for dirty pages, and restores it when disposed.</summary>
-    private sealed class Writeback : IDisposable
-    {
-        private const string Path = "/proc/sys/vm/dirty_writeback_centisecs";
-        private readonly string before = File.ReadAllText(Path);
-
-        public Writeback(int centiseconds) => File.WriteAllText(Path, centiseconds.ToString(CultureInfo.InvariantCulture));
-
-        public void Dispose() => File.WriteAllText(Path, before);
     }
 }
