@@ -17,7 +17,10 @@ internal static class RdkafkaSettings
             EnableIdempotence = true,
             TransactionalId = transactionalId.Length > 0 ? transactionalId : null,
             TransactionTimeoutMs = 30_000,
-            MessageTimeoutMs = 30_000,
+
+            // When a record times out, an idempotent producer resends the batches in flight in a new epoch, where no broker can recognize
+            // them as duplicates. Its timeout must therefore exceed every outage. A transactional producer aborts instead.
+            MessageTimeoutMs = transactionalId.Length > 0 ? 30_000 : 240_000,
         };
 
     public static ConsumerConfig CreateConsumer(string bootstrap, string group, bool isCommitted) =>
