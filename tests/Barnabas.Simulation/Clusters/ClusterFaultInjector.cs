@@ -25,6 +25,9 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     // Recurring faults end with their round, because the next round's fault may be tolerable only in a healthy cluster.
     private int _round;
 
+    /// <summary>The faults for a cluster that syncs.</summary>
+    public PowerFaults Power => field ??= new PowerFaults(world, this);
+
     private Randomness Random => world.Random;
 
     private SimNetwork Network => world.Network;
@@ -35,6 +38,12 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         if (world.Kind == ClusterKind.Authenticated)
         {
             InterruptAuthentication();
+        }
+
+        if (world.PowerFaultChance > 0 && Random.Chance(world.PowerFaultChance))
+        {
+            Power.Inject();
+            return;
         }
 
         // The first two faults need a quorum that is independent of the brokers.
@@ -322,17 +331,18 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     // Prefers a partition leader.
     private ClusterHost Pick() => Random.Chance(0.3) ? hosts[Random.Next(hosts.Length)] : PickLeader();
 
-    // Returns any broker if there is no leader.
-    private ClusterHost PickLeader() =>
+    /// <summary>Returns a leader of the faulted topic, or any broker if there is none.</summary>
+    public ClusterHost PickLeader() =>
         Array.FindAll(hosts, host => GetLedReplicas(host).Count > 0) is { Length: > 0 } leaders
             ? leaders[Random.Next(leaders.Length)]
             : hosts[Random.Next(world.Size)];
 
-    private List<Replica> GetLedReplicas(ClusterHost host) =>
+    /// <summary>Returns the replicas of the faulted topic that a host leads.</summary>
+    public List<Replica> GetLedReplicas(ClusterHost host) =>
         host.Node?.Replicas.FindAll(replica => replica.Partition.Topic == world.FaultedTopic && replica.State.IsLeader) ?? [];
 
-    // Times the next fault to a moment when the leader has unreplicated records.
-    private void AwaitUnreplicatedRecords(ClusterHost host)
+    /// <summary>Times the next fault to a moment when the leader has unreplicated records.</summary>
+    public void AwaitUnreplicatedRecords(ClusterHost host)
     {
         var led = GetLedReplicas(host)
             .ConvertAll(replica =>

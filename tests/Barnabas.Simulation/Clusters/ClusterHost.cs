@@ -111,7 +111,9 @@ internal sealed class ClusterHost
     public void Verify(string loop = "")
     {
         _world.Checker.Verify(this);
-        if (!Disk.HasCrashed)
+
+        // Readers see a failed directory before its shards have been notified, and the checker does not know that pending message.
+        if (!Disk.HasCrashed && !Disk.HasFailedWriteBack)
         {
             Disk.IsInspected = true;
             Liveness?.Verify(loop);
@@ -124,6 +126,7 @@ internal sealed class ClusterHost
     {
         _world.Log($"node {Id} starts");
         TrustedTime.Reset();
+        Disk.ReordersWrites |= _world.PowerFaultChance > 0;
         Node = new SimNode(_host, node =>
         {
             _world.Log($"node {Id} is ready");
@@ -213,6 +216,7 @@ internal sealed class ClusterHost
     {
         _world.Faults.Add("lost disk");
         _world.Log($"node {Id} loses its disk");
+        _world.Checker.Durability.OnDiskLost(this);
         Array.ForEach(_world.Shape.Directories, Disk.DeleteDirectory);
         Array.ForEach(_world.Shape.Directories, Disk.CreateDirectory);
         Disk.SyncAll();
@@ -228,6 +232,13 @@ internal sealed class ClusterHost
                 node.HandlerErrors.Count == 0,
                 $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}"
             );
+
+            // A failed sync stops the node or takes its directory offline.
+            if (Disk.HasFailedWriteBack)
+            {
+                return;
+            }
+
             Invariant.NodeHealthy.Require(node.Failure is null, $"node {Id} failed: {node.Failure}");
             foreach (var directory in node.IsOpen && node.Broker is { } broker ? broker.Logs.Directories.All : [])
             {

@@ -28,6 +28,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     public CommittedLogModel[] Histories { get; } =
     [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
 
+    /// <summary>Checks the restarted replicas of a cluster that syncs.</summary>
+    public DurabilityChecker Durability { get; } = new(world);
+
     /// <summary>Whether a failback may remove committed records of the workload's topics, which are then not checked here.</summary>
     public bool IsTopicTruncated { get; set; }
 
@@ -61,6 +64,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
             {
                 _seen[replica] = (view, state);
                 host.Disk.IsInspected = true;
+                if (world.PowerFaultChance > 0)
+                {
+                    Durability.Verify(host, replica, before.View);
+                }
+
                 Verify(host.Id, replica, before.View);
                 host.Liveness?.Observe(replica);
                 ReplicaChanged?.Invoke(host, replica);

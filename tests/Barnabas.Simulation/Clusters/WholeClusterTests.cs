@@ -127,7 +127,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
             ).BootstrapsSecondCluster()
         );
 
-    private static ClusterKind GetClusterKind(ulong seed) =>
+    internal static ClusterKind GetClusterKind(ulong seed) =>
         (seed % 8) switch
         {
             1 or 5 => ClusterKind.DynamicQuorum,

@@ -196,6 +196,14 @@ internal sealed class WholeClusterWorld
     /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
     public Action<ClusterFaultInjector>? DirectedFault { get; init; }
 
+    /// <summary>
+    /// The probability that a round injects <see cref="PowerFaults"/>. If it is positive, all topics must sync, and disks reorder writes.
+    /// </summary>
+    public double PowerFaultChance { get; init; }
+
+    /// <summary>The settings with which <see cref="CreateTopic()"/> creates the topic.</summary>
+    public (string Key, string Value)[] TopicSettings { get; init; } = [];
+
     /// <summary>The partitions that have had a corrupt replica.</summary>
     public HashSet<string> Corrupted { get; } = [];
 
@@ -260,7 +268,7 @@ internal sealed class WholeClusterWorld
     /// <summary>False when clients only finish their current operations.</summary>
     public bool IsWriting { get; set; } = true;
 
-    /// <summary>The time at which a shortage has last been seen, or null.</summary>
+    /// <summary>The time at which a shortage or a failed sync has last been seen, or null.</summary>
     public long? LastShortageUs { get; set; }
 
     /// <summary>Whether a node lacks a resource or may still be recovering from that, so that it may return KAFKA_STORAGE_ERROR.</summary>
@@ -526,7 +534,7 @@ internal sealed class WholeClusterWorld
     /// <summary>Creates the topic, and waits until all nodes have it.</summary>
     public void CreateTopic()
     {
-        CreateTopic(Topic, Partitions);
+        CreateTopic(Topic, Partitions, TopicSettings);
         AwaitTopic();
     }
 
