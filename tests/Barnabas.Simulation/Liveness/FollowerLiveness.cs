@@ -32,7 +32,7 @@ internal static class FollowerLiveness
         var (sent, actual) = (followed.Requested, FollowerPosition.From(followed.Replica));
         return followed.IsInSession
             && sent.EndOffset == actual.EndOffset
-            && (sent.LastEpoch == actual.LastEpoch || actual.StartOffset == actual.EndOffset)
+            && (sent.LastEpoch == actual.LastEpoch || followed.Replica.View.LogStartOffset == actual.EndOffset)
             && sent.StartOffset >= Math.Min(actual.StartOffset, followed.Replica.Following.LogStartOffset);
     }
 
