@@ -47,6 +47,9 @@ public enum ConditionKind : sbyte
 
     /// <summary>The broker has inherited more state than its budget allows, and has raised it. The subject is the kind of state.</summary>
     BudgetRaised,
+
+    /// <summary>A follower has committed records that its leader lacks, and keeps a copy. The topic and the partition are set.</summary>
+    RecordsTruncated,
 }
 
 /// <summary>How urgent a condition is. The numbers are sent to clients.</summary>

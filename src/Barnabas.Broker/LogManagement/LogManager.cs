@@ -48,7 +48,17 @@ internal sealed record LogManagerDependencies(
     Action<Exception> Failed,
     ContainedFailures Failures,
     LogOverrides Overrides
-);
+)
+{
+    /// <summary>The ID with which this process has registered.</summary>
+    public required Uuid IncarnationId { get; init; }
+
+    /// <summary>The ID of the registration that this one has replaced, or null.</summary>
+    public required Uuid? PreviousIncarnationId { get; init; }
+
+    /// <summary>Receives the committed records that a follower must truncate. Called on any thread.</summary>
+    public required Action<KeptTail> TailKept { get; init; }
+}
 
 /// <summary>
 /// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
@@ -94,6 +104,7 @@ internal sealed class LogManager : IMetadataSubscriber
             {
                 Moves = _moves,
                 NodeId = dependencies.Config.Broker.NodeId,
+                IncarnationId = dependencies.IncarnationId,
                 Loop = new Loop("replicas", dependencies.Threads.Background, dependencies.Clock),
                 Removals = new Loop("removals", dependencies.Threads.NewDiskHost(), dependencies.Clock),
                 SmallCreations = new Loop("small creations", dependencies.Threads.Background, dependencies.Clock),
@@ -212,8 +223,10 @@ internal sealed class LogManager : IMetadataSubscriber
         health.ResourceExhausted = OnResourceExhausted;
         ILoopHost[] hosts = [.. _dependencies.Threads.Io.Select(host => new SlowDiskLoopHost(health.SlowDisk, host, disk))];
         var shards = new ShardSet(hosts, _dependencies.Clock, health, ordinal);
+        var tails = new TailStore(files, _dependencies.TailKept);
         for (var i = 0; i < ShardSet.Count; i++)
         {
+            shards[i].Tails = tails;
             shards[i].MaxLagMs = _dependencies.Config.Broker.Logs.MaxReplicaLagTimeMs;
             shards[i].IsEligibleForIsr = (brokerId, brokerEpoch) => _dependencies.Metadata.Image.IsActive(brokerId, brokerEpoch);
         }

@@ -87,9 +87,11 @@ public sealed class BrokerLifecycle(
         controller.Send<BrokerRegistrationResponse>(request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
         {
             var rejection = response?.ErrorCode ?? ErrorCode.None;
-            if ((rejection == ErrorCode.DuplicateBrokerRegistration || rejection.IsRetriable()) && !_isSingleNode && remainingMs > 0)
+            if ((rejection == ErrorCode.DuplicateBrokerRegistration || (rejection.IsRetriable() && !_isSingleNode)) && remainingMs > 0)
             {
-                new LoopTimer(quorum.Loop, () => Register(request, remainingMs - RegisterRetryMs, done)).Set(RegisterRetryMs);
+                // The controller in this process waits for one session at most, which a restart would begin again.
+                var elapsedMs = rejection == ErrorCode.DuplicateBrokerRegistration && quorum.Node.Raft.IsLeader ? 0 : RegisterRetryMs;
+                new LoopTimer(quorum.Loop, () => Register(request, remainingMs - elapsedMs, done)).Set(RegisterRetryMs);
                 return;
             }
 

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Repair;
 using Barnabas.Messages;
 using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
 
@@ -71,7 +72,7 @@ internal sealed class LogEndReporter(int nodeId, LocalReplicas replicas, BrokerL
     }
 
     // The log can change until its shard has learned that the partition has no leader.
-    private static LogEnd? Describe(Replica replica)
+    private LogEnd? Describe(Replica replica)
     {
         if (replica is not { Failure: null, State: { LeaderId: PartitionImage.NoLeader } state })
         {
@@ -87,6 +88,8 @@ internal sealed class LogEndReporter(int nodeId, LocalReplicas replicas, BrokerL
             LeaderEpoch = state.LeaderEpoch,
             EndOffset = view.LogEndOffset,
             HasHole = replica.HasHole,
+            IsSynced = replicas.IsSynced(replica) && DamagedRange.List(view).Count == 0,
+            HighWatermark = view.HighWatermark,
             LastEpochs =
             [
                 .. epochs.Select(entry => new BrokerHeartbeatRequest.EpochStart { Epoch = entry.Epoch, StartOffset = entry.StartOffset }),

@@ -15,7 +15,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership;
 
-/// <summary>Registers a node with the active controller at startup, and announces its controlled shutdown. Immutable.</summary>
+/// <summary>
+/// Registers a node with the active controller at startup, and announces its controlled shutdown. Owned by the node's startup, one step at
+/// a time.
+/// </summary>
 internal sealed class NodeRegistration(
     BrokerConfig config,
     NodeDirectories directories,
@@ -26,6 +29,9 @@ internal sealed class NodeRegistration(
 )
 {
     private const long RetryMs = 100;
+
+    /// <summary>The incarnation that <see cref="RegisterBroker"/> has replaced, or null.</summary>
+    public Uuid? PreviousIncarnationId { get; private set; }
 
     /// <summary>
     /// Registers the controller, if the node has that role. <paramref name="done"/> receives the error, or null, on the metadata loop.
@@ -100,6 +106,7 @@ internal sealed class NodeRegistration(
             return;
         }
 
+        PreviousIncarnationId = driver.Publisher.Image.Brokers.Find(config.NodeId)?.IncarnationId;
         var request = new BrokerRegistrationRequest
         {
             BrokerId = config.NodeId,

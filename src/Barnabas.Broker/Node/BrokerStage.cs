@@ -68,6 +68,7 @@ internal sealed class BrokerStage
         _metadata = metadata;
         _failures = network.Failures;
         _reports = metadata.CreateDirectoryReports();
+        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
         Logs = new LogManager(
             new LogManagerDependencies(
                 metadata.Directories,
@@ -84,6 +85,11 @@ internal sealed class BrokerStage
                 _failures,
                 dependencies.LogOverrides
             )
+            {
+                IncarnationId = metadata.Driver.Dependencies.Node.Controller.IncarnationId,
+                PreviousIncarnationId = metadata.Registration.PreviousIncarnationId,
+                TailKept = new TruncationReports(config.NodeId, dependencies.Log, Conditions).Report,
+            }
         );
 
         var listener = new ReplicationConfig(config).Listener;
@@ -121,7 +127,6 @@ internal sealed class BrokerStage
             new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes, dependencies.ColdPages)
         );
 
-        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
         var inheritedState = new InheritedStateFile(dependencies.Disk, Logs.Directories.All, _broker.Log);
         Budgets = new BrokerBudgets(_broker, inheritedState, dependencies.MemoryBytes, dependencies.IsLowOnMemory, Conditions);
         Coordinators = new BrokerCoordinators(

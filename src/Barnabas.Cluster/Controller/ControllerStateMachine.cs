@@ -69,9 +69,9 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
         // The previous leader's heartbeat times are unknown, so every unfenced broker gets a full session.
         foreach (var broker in Image.Brokers.Values)
         {
-            if (!broker.IsFenced)
+            if (!broker.IsFenced && !IsLocalBroker(broker.Id, broker.IncarnationId))
             {
-                OnHeartbeat(broker, -1);
+                Sessions.Inherit(broker.Id, NowUs);
             }
         }
     }

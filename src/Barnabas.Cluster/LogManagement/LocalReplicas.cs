@@ -29,6 +29,7 @@ public sealed class LocalReplicas
     private readonly DirectoryDisposal _disposal;
     private readonly ReplicaInspector _inspector;
     private readonly ReplicaOpener _opener;
+    private readonly Dictionary<DirectoryHealth, SyncedReplicas> _synced = [];
 
     // The replicas of a topic share one configuration object. Cleared with every metadata change.
     private readonly Dictionary<string, LogConfig> _configs = new(StringComparer.Ordinal);
@@ -64,7 +65,10 @@ public sealed class LocalReplicas
             };
             directory.Health.ReplicaFailed = replica => Post(() => ReportOffline(replica));
             directory.Health.ReplicaCaughtUp = replica => Post(() => OnCaughtUp(replica));
+            _synced[directory.Health] = new SyncedReplicas(this, directory, dependencies);
         }
+
+        Changed += (replica, isPresent) => _synced[replica.Shard.Health].OnReplica(replica, isPresent);
     }
 
     /// <summary>The owning loop.</summary>
@@ -78,6 +82,9 @@ public sealed class LocalReplicas
 
     /// <summary>The latest applied metadata. Use only on the owning loop.</summary>
     public MetadataImage Image => _image;
+
+    /// <summary>Whether <see cref="Stop"/> has run. Use only on the owning loop.</summary>
+    internal bool IsStopping => _isStopping;
 
     /// <summary>The lookup table for request handlers.</summary>
     public ReplicaTable Table { get; } = new();
@@ -124,6 +131,15 @@ public sealed class LocalReplicas
 
     /// <summary>Adds a log that was still being recovered at startup. Call from any thread, before <see cref="Stop"/>.</summary>
     public void AddRecovered(RecoveringLog recovering, PartitionLog log) => Post(() => _opener.OnRecovered(recovering, log));
+
+    /// <summary>
+    /// Marks a log that has every record that its replica confirmed before this start. Call from any thread, before the log is passed to
+    /// <see cref="Start"/> or <see cref="AddRecovered"/>.
+    /// </summary>
+    public void AddSynced(ReplicaDirectory directory, PartitionLog log) => Post(() => _synced[directory.Health].Inherit(log));
+
+    /// <summary>Returns whether a replica has synced every record that it has confirmed. Use only on the owning loop.</summary>
+    public bool IsSynced(Replica replica) => _synced[replica.Shard.Health].Contains(replica);
 
     /// <summary>Applies a metadata change. Call from any thread, in order.</summary>
     public void OnMetadata(MetadataDelta delta) => Post(() => Apply(delta));
@@ -384,6 +400,7 @@ public sealed class LocalReplicas
     private void UpdateState(Replica replica, PartitionImage partition, LogConfig? config, ChangeRound round)
     {
         _dependencies.Loop.CheckOwned();
+        config = config is null ? null : _synced[replica.Shard.Health].Admit(replica.TopicId, config);
         round.Begin();
         replica.Shard.Loop.Post(
             new ActionTask(() =>
@@ -453,7 +470,8 @@ public sealed class LocalReplicas
     {
         var index = log.Partition.Partition;
         var partition = _image.Topics.Find(topicId)!.Partitions[index];
-        var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
+        var config = _synced[directory.Health].Admit(topicId, GetConfig(log.Partition.Topic));
+        var state = ReplicaState.From(partition, config, _dependencies.NodeId);
         var shard = directory.Shards.GetShard(topicId, index);
         var highWatermark = (replaced?.View ?? log.View).HighWatermark;
         var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);

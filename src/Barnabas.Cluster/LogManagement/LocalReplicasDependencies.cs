@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement.Moves;
@@ -10,6 +11,9 @@ namespace Barnabas.Cluster.LogManagement;
 public sealed record LocalReplicasDependencies
 {
     public required int NodeId { get; init; }
+
+    /// <summary>The ID with which this process registers.</summary>
+    public Uuid IncarnationId { get; init; }
 
     /// <summary>A loop on the background pool, because renaming and truncating logs blocks.</summary>
     public required Loop Loop { get; init; }

@@ -37,6 +37,12 @@ public sealed record PartitionImage
     /// <summary>The last known eligible replicas, used for an election when the ISR and ELR are both empty.</summary>
     public ImmutableArray<int> LastKnownElr { get; init; } = [];
 
+    /// <summary>
+    /// While there is no leader, the members of the ISR and the ELR at the time when the last one was lost. Each had confirmed all
+    /// committed records. Empty if the partition comes from a snapshot of Kafka or of an earlier release.
+    /// </summary>
+    public ImmutableArray<int> LastComplete { get; init; } = [];
+
     /// <summary>The leader's node ID, or <see cref="NoLeader"/>.</summary>
     public required int Leader { get; init; }
 
@@ -78,6 +84,7 @@ public sealed record PartitionImage
             AddingReplicas = [.. record.AddingReplicas],
             EligibleLeaderReplicas = OrEmpty(record.EligibleLeaderReplicas),
             LastKnownElr = OrEmpty(record.LastKnownElr),
+            LastComplete = OrEmpty(record.LastComplete),
             Leader = record.Leader,
             LeaderEpoch = record.LeaderEpoch,
             PartitionEpoch = record.PartitionEpoch,
@@ -102,6 +109,7 @@ public sealed record PartitionImage
             AddingReplicas = change.AddingReplicas is null ? AddingReplicas : [.. change.AddingReplicas],
             EligibleLeaderReplicas = change.EligibleLeaderReplicas is null ? EligibleLeaderReplicas : [.. change.EligibleLeaderReplicas],
             LastKnownElr = change.LastKnownElr is null ? LastKnownElr : [.. change.LastKnownElr],
+            LastComplete = (elects ? change.Leader : Leader) == NoLeader ? GetLastComplete(replicas) : [],
             Leader = elects ? change.Leader : Leader,
             LeaderEpoch = elects ? LeaderEpoch + 1 : LeaderEpoch,
             PartitionEpoch = PartitionEpoch + 1,
@@ -136,10 +144,15 @@ public sealed record PartitionImage
         {
             record.EligibleLeaderReplicas = EligibleLeaderReplicas.Length > 0 ? [.. EligibleLeaderReplicas] : null;
             record.LastKnownElr = LastKnownElr.Length > 0 ? [.. LastKnownElr] : null;
+            record.LastComplete = LastComplete.Length > 0 ? [.. LastComplete] : null;
         }
 
         return new MetadataRecord(PartitionRecord.RecordType, version, record);
     }
+
+    // A replica that is removed and added again starts empty.
+    private ImmutableArray<int> GetLastComplete(ImmutableArray<int> replicas) =>
+        (Leader == NoLeader ? LastComplete : Isr.AddRange(EligibleLeaderReplicas)).RemoveAll(id => !replicas.Contains(id));
 
     private static ImmutableArray<int> OrEmpty(List<int>? ids) => ids is null ? [] : [.. ids];
 

@@ -51,6 +51,9 @@ public sealed class PartitionShard
     /// <summary>The factories of the replicas' extensions. Set once, before the first replica is created.</summary>
     internal ReplicaExtensionFactory[] ExtensionFactories { get; set; } = [];
 
+    /// <summary>Keeps the committed records that followers truncate, or null. Set once, before the first replica is created.</summary>
+    public TailStore? Tails { get; set; }
+
     /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
     public long MaxLagMs { get; set; } = 30_000;
 

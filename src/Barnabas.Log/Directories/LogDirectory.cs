@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Log.Copying;
 using Barnabas.Log.Journal;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
@@ -56,6 +57,7 @@ public sealed class LogDirectory : IDisposable
         Journal = new JournalDirectory(disk, path);
         JournalReserve = new JournalReserve(disk, path);
         MoveMarker = new MoveMarker(disk);
+        SyncedLogs = new SyncedLogsFile(disk, path);
         Meta = MetaProperties.Read(disk, path)
             ?? throw new LogDirectoryException($"{path} has no {MetaProperties.FileName}: format it first");
         _isIdNew = Meta.DirectoryId is null;
@@ -290,6 +292,13 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Marks the logs in this directory that a move may have outdated.</summary>
     public MoveMarker MoveMarker { get; }
 
+    /// <summary>Lists the logs in this directory whose replicas have confirmed only synced records.</summary>
+    public SyncedLogsFile SyncedLogs { get; }
+
+    /// <summary>Prepares a copy of a log's records from an offset on, in a stray directory that is never restored.</summary>
+    public TailCopy BeginTailCopy(TopicPartition partition, Uuid unique, LogView view, long offset) =>
+        new(_disk, GetPath(DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.StraySuffix)), view, offset);
+
     /// <summary>Creates and deletes the files of the shared journal.</summary>
     public JournalDirectory Journal { get; }
 
@@ -454,7 +463,7 @@ public sealed class LogDirectory : IDisposable
         return renamed;
     }
 
-    /// <summary>Makes all earlier calls of <see cref="SetAside"/> durable.</summary>
+    /// <summary>Makes all earlier renames in this directory durable, such as those of <see cref="SetAside"/>.</summary>
     public void SyncRenames()
     {
         FaultPoint.Here("aside.before-directory-sync");

@@ -83,6 +83,12 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             Sync(group);
         }
 
+        if (_hasDamage)
+        {
+            // Any log may lack acknowledged records, and nothing shows that once the journal is gone.
+            new SyncedLogsFile(disk, logDirectory).Delete();
+        }
+
         var journal = new JournalDirectory(disk, logDirectory);
         paths.ForEach(journal.Delete);
         if (paths.Count == 0)

@@ -102,6 +102,7 @@ public sealed class BlackoutTests
     private static OperatorWorld Crash(int seed, ClusterLayout layout)
     {
         var world = new OperatorWorld((ulong)seed, layout);
+        Array.ForEach(world.Hosts, host => host.Settings["barnabas.flush.on.ack"] = "false");
         world.StartAll();
         var topic = world.AddTopic("orders");
         Assert.All(Enumerable.Range(1, Records - 1), _ => Assert.True(world.TryWrite(topic)));

@@ -23,6 +23,7 @@ internal sealed class StartupLogLoader(
 )
 {
     private readonly Loop _loop = new("logs", dependencies.Threads.Background, dependencies.Clock);
+    private readonly InheritedSyncedLogs _synced = new(dependencies.Config.Broker.NodeId, dependencies.PreviousIncarnationId);
     private Dictionary<string, LogConfig> _configs = [];
     private IReadOnlyList<RecoveringLog> _recovering = [];
     private bool _isStopping;
@@ -150,6 +151,7 @@ internal sealed class StartupLogLoader(
                 directory.Files.ClearCleanShutdown();
                 directory.Files.SyncAfterCrash();
                 ReplayJournal(directory.Files);
+                _synced.Read(directory.Files);
             }
             catch (IOException e)
             {
@@ -205,6 +207,11 @@ internal sealed class StartupLogLoader(
                 partition?.Replicas.Length > 1
             );
             ReportRecovery(found.Partition, opened.Report);
+            if (_synced.Contains(directory.Files, found, partition, opened))
+            {
+                replicas.AddSynced(directory, opened.Log);
+            }
+
             return new FoundLog(found.TopicId, opened.Log, directory);
         }
         catch (DiskAccessException e)

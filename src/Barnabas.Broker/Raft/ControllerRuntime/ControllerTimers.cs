@@ -17,10 +17,12 @@ namespace Barnabas.Broker.Raft.ControllerRuntime;
 internal sealed class ControllerTimers
 {
     private const long RecheckUs = 500_000,
+        DeadBrokerCheckMs = 50,
         ReplicaCheckMs = 5_000;
     private readonly QuorumContext _context;
     private readonly Action<Operation<ControllerStateMachine, MetadataRecord>> _decide;
     private readonly ActionTimer _sessions;
+    private readonly ActionTimer _deadBrokers;
     private readonly ActionTimer _leaders;
     private readonly ActionTimer _replicas;
     private readonly ActionTimer _tokens;
@@ -32,6 +34,7 @@ internal sealed class ControllerTimers
         _context = context;
         _decide = decide;
         _sessions = new ActionTimer(CheckSessions);
+        _deadBrokers = new ActionTimer(() => Run(BrokerHeartbeats.FencePostponed));
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() =>
         {
@@ -69,6 +72,15 @@ internal sealed class ControllerTimers
         else if (!_replicas.IsSet)
         {
             timers.Set(_replicas, _context.Loop.DueIn(ReplicaCheckMs));
+        }
+
+        if (StateMachine.Sessions.Dead.Count == 0)
+        {
+            timers.Cancel(_deadBrokers);
+        }
+        else if (!_deadBrokers.IsSet)
+        {
+            timers.Set(_deadBrokers, _context.Loop.DueIn(DeadBrokerCheckMs));
         }
 
         if (StateMachine.Sessions.OldestHeartbeatUs is not { } oldestHeartbeatUs)

@@ -96,14 +96,35 @@ public static class BrokerHeartbeats
     /// Fences all brokers whose session has expired. A single decision fences them together, so that none is elected to replace another.
     /// </summary>
     public static object FenceExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
-        Fence(stateMachine, stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs), decision);
+        Fence(
+            stateMachine,
+            [.. stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs).Union(stateMachine.Sessions.Dead)],
+            decision
+        );
 
     /// <summary>Fences a broker whose process has died, unless it has since registered with a new epoch.</summary>
-    public static object FenceDead(ControllerStateMachine stateMachine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
-        stateMachine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(stateMachine, [brokerId], decision) : decision;
+    public static object FenceDead(ControllerStateMachine stateMachine, int brokerId, long epoch, Decision<MetadataRecord> decision)
+    {
+        if (stateMachine.Image.Brokers.Find(brokerId)?.Epoch != epoch)
+        {
+            return decision;
+        }
+
+        stateMachine.Sessions.MarkDead(brokerId);
+        return FencePostponed(stateMachine, decision);
+    }
+
+    /// <summary>Fences the <see cref="BrokerSessions.Dead"/> brokers, unless they must still wait.</summary>
+    public static object FencePostponed(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
+        Fence(stateMachine, [.. stateMachine.Sessions.Dead], decision);
 
     private static Decision<MetadataRecord> Fence(ControllerStateMachine stateMachine, List<int> brokers, Decision<MetadataRecord> decision)
     {
+        if (JointFencing.MustWait(stateMachine, brokers))
+        {
+            return decision;
+        }
+
         var after = stateMachine.Image;
         var changed = new List<BrokerImage>();
         foreach (var id in brokers)
@@ -114,6 +135,7 @@ public static class BrokerHeartbeats
                 AddState(broker, fenced, decision);
                 after = after with { Brokers = after.Brokers.Set(id, fenced) };
                 changed.Add(broker);
+                stateMachine.Sessions.OnFenced(id);
             }
             else
             {

@@ -28,6 +28,17 @@ public static class BrokerRegistrations
 
         var before = image.Brokers.Find(request.BrokerId);
         var isKnown = before?.IncarnationId == request.IncarnationId;
+        if (
+            !isKnown
+            && before is { IsFenced: false }
+            && (stateMachine.Sessions.Dead.Count > 0 || JointFencing.MustWait(stateMachine, [before.Id]))
+        )
+        {
+            // The registration would fence the previous incarnation alone. Brokers retry after this error.
+            BrokerHeartbeats.FenceDead(stateMachine, before.Id, before.Epoch, decision);
+            return new BrokerRegistrationResponse { ErrorCode = ErrorCode.DuplicateBrokerRegistration, BrokerEpoch = -1 };
+        }
+
         var broker = ToBroker(request, isKnown ? before! : null, decision.NextOffset);
         if (!isKnown)
         {

@@ -12,6 +12,13 @@ public sealed class BrokerSessions
     private readonly Dictionary<int, long> _shutdownOffsets = [];
     private readonly Dictionary<int, (long Epoch, long Offset)> _fencings = [];
 
+    // The brokers that have sent a heartbeat to this controller, and the dead ones that are not fenced yet.
+    private readonly HashSet<int> _heard = [];
+    private readonly SortedSet<int> _dead = [];
+
+    /// <summary>The brokers whose processes have died, and whose fencing <see cref="JointFencing"/> has postponed.</summary>
+    public IReadOnlyCollection<int> Dead => _dead;
+
     /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
     public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
 
@@ -26,7 +33,25 @@ public sealed class BrokerSessions
     /// <summary>Whether the broker has reported that it replayed the metadata up to <paramref name="offset"/>.</summary>
     public bool HasReplayed(int brokerId, long offset) => _heartbeats.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
 
-    public void OnHeartbeat(int brokerId, long nowUs, long metadataOffset) => _heartbeats[brokerId] = (nowUs, metadataOffset);
+    /// <summary>Like <see cref="HasHeartbeatAfter"/>, but counts only the heartbeats that this controller has received.</summary>
+    public bool WasHeardAfter(long timeUs, int brokerId) => _heard.Contains(brokerId) && HasHeartbeatAfter(timeUs, brokerId);
+
+    /// <summary>Begins a full session for a broker that the previous controller has left unfenced.</summary>
+    public void Inherit(int brokerId, long nowUs) => _heartbeats[brokerId] = (nowUs, -1);
+
+    /// <summary>Begins or renews a session.</summary>
+    public void OnHeartbeat(int brokerId, long nowUs, long metadataOffset)
+    {
+        _heartbeats[brokerId] = (nowUs, metadataOffset);
+        _heard.Add(brokerId);
+        _dead.Remove(brokerId);
+    }
+
+    /// <summary>Adds a broker to <see cref="Dead"/>.</summary>
+    public void MarkDead(int brokerId) => _dead.Add(brokerId);
+
+    /// <summary>Removes a broker from <see cref="Dead"/>.</summary>
+    public void OnFenced(int brokerId) => _dead.Remove(brokerId);
 
     /// <summary>Records the metadata offset from which a broker in controlled shutdown leads no partitions.</summary>
     public void SetShutdownOffset(int brokerId, long offset) => _shutdownOffsets[brokerId] = offset;
@@ -50,6 +75,8 @@ public sealed class BrokerSessions
     {
         _heartbeats.Remove(brokerId);
         _shutdownOffsets.Remove(brokerId);
+        _heard.Remove(brokerId);
+        _dead.Remove(brokerId);
     }
 
     /// <summary>Ends all sessions when this controller loses leadership.</summary>
@@ -58,5 +85,7 @@ public sealed class BrokerSessions
         _heartbeats.Clear();
         _shutdownOffsets.Clear();
         _fencings.Clear();
+        _heard.Clear();
+        _dead.Clear();
     }
 }

@@ -63,18 +63,11 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return true;
     }
 
-    /// <summary>Returns the available last leader if no replica is known to be complete, or <see cref="NoBroker"/>.</summary>
-    public int FindLastLeader(PartitionImage partition) =>
-        partition.HasNoCompleteReplica ? FindFirstAvailable(partition, partition.LastKnownElr) : NoBroker;
+    /// <summary>Returns whether a partition gets a new leader without a comparison of logs.</summary>
+    public bool FindsLeader(string topic, PartitionImage partition) =>
+        ComputeChange(topic, partition, partition, NoBroker, allowUnclean: null) is { Leader: >= 0 };
 
-    /// <summary>Returns whether the election is left to <see cref="LogComparisons"/>, although the last leader is available.</summary>
-    public bool ComparesLogs(string topic, PartitionImage partition, int lastLeaderId) =>
-        partition.Replicas.Length > 1
-        && image.Brokers.Find(lastLeaderId) is { } last
-        && LogEnds.AreReportedBy(last)
-        && !AllowsUncleanElection(topic);
-
-    /// <summary>Elects the last known leader, or an available replica whose log continues that leader's.</summary>
+    /// <summary>Elects the available replica that <see cref="LogComparisons"/> has chosen.</summary>
     public void ElectCompared(TopicImage topic, int index, int leaderId, Decision<MetadataRecord> decision)
     {
         if (!topic.Partitions[index].LastKnownElr.Contains(leaderId))
@@ -237,6 +230,17 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
         return PartitionImage.NoLeader;
     }
+
+    /// <summary>Returns the available last leader if no replica is known to be complete, or <see cref="NoBroker"/>.</summary>
+    private int FindLastLeader(PartitionImage partition) =>
+        partition.HasNoCompleteReplica ? FindFirstAvailable(partition, partition.LastKnownElr) : NoBroker;
+
+    /// <summary>Returns whether the election is left to <see cref="LogComparisons"/>, although the last leader is available.</summary>
+    private bool ComparesLogs(string topic, PartitionImage partition, int lastLeaderId) =>
+        partition.Replicas.Length > 1
+        && image.Brokers.Find(lastLeaderId) is { } last
+        && LogEnds.AreReportedBy(last)
+        && !AllowsUncleanElection(topic);
 
     /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
     private PartitionChangeRecord? ComputeChange(

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using LogEnd = Barnabas.Messages.BrokerHeartbeatRequest.LogEnd;
@@ -49,7 +48,8 @@ internal sealed class LogComparisons
     public void Elect(ControllerStateMachine stateMachine, MetadataImage image, List<LogEnd> reported, Decision<MetadataRecord> decision)
     {
         var election = new LeaderElection(image, stateMachine.Settings);
-        var reelectedCount = 0;
+        var (reelectedCount, syncedCount) = (0, 0);
+        SortedSet<int> missed = [];
         var earlierCount = decision.Count;
         foreach (var key in SelectDue(stateMachine.NowUs, reported, hasBrokerChanged: earlierCount > 0))
         {
@@ -70,10 +70,12 @@ internal sealed class LogComparisons
             }
 
             var logs = comparison.GetElectable(image, election, partition);
-            var lastId = election.FindLastLeader(partition);
+            var lastId = election.FindFirstAvailable(partition, partition.LastKnownElr);
+            var choice = new LogChoice(image, topic.Name, partition, logs, lastId);
+            var leaderId = choice.FindAutomatic();
 
             // A change of the broker has already elected the leaders that need no comparison.
-            if (!logs.TryGetValue(lastId, out var last) || (earlierCount > 0 && !election.ComparesLogs(topic.Name, partition, lastId)))
+            if (leaderId == LeaderElection.NoBroker || (earlierCount > 0 && election.FindsLeader(topic.Name, partition)))
             {
                 comparison.SinceUs = null;
                 continue;
@@ -87,20 +89,36 @@ internal sealed class LogComparisons
                 continue;
             }
 
-            var leaderId = Choose(image, topic, logs, lastId);
             election.ElectCompared(topic, key.Index, leaderId, decision);
+            if (choice.Qualifies(leaderId))
+            {
+                syncedCount++;
+                missed.UnionWith(absent);
+                continue;
+            }
+
             if (leaderId == lastId && absent.IsEmpty)
             {
                 reelectedCount++;
                 continue;
             }
 
+            var last = logs[lastId];
             stateMachine.Settings.Warn(
                 $"all replicas of {topic.Name}-{key.Index} have crashed: electing broker {leaderId}, "
                     + $"whose log ends at offset {logs[leaderId].EndOffset}"
                     + (leaderId == lastId ? "" : $", instead of the last leader {lastId}, whose log ends at offset {last.EndOffset}")
                     + (last.HasHole ? " and has a hole" : "")
                     + (absent.IsEmpty ? "" : $". Later records on the absent brokers ({string.Join(", ", absent)}) will be lost")
+            );
+        }
+
+        if (syncedCount > 0)
+        {
+            stateMachine.Settings.Warn(
+                "all replicas have crashed: electing replicas that have synced all committed records"
+                    + (missed.Count == 0 ? "" : $", without the absent brokers ({string.Join(", ", missed)})")
+                    + $" (partitions: {syncedCount})"
             );
         }
 
@@ -123,7 +141,7 @@ internal sealed class LogComparisons
 
         var logs = comparison.GetElectable(image, election, partition);
         var lastId = election.FindFirstAvailable(partition, partition.LastKnownElr);
-        return lastId == LeaderElection.NoBroker || logs.ContainsKey(lastId) ? Choose(image, topic, logs, lastId) : lastId;
+        return new LogChoice(image, topic.Name, partition, logs, lastId).FindBest();
     }
 
     // The number of heartbeats grows with the number of waiting partitions, so checking all of them each time would be quadratic.
@@ -138,16 +156,6 @@ internal sealed class LogComparisons
         return _pending.Keys;
     }
 
-    // A higher epoch alone proves nothing, because a later leader may have committed other records of a lower epoch at the same offsets.
-    private static int Choose(MetadataImage image, TopicImage topic, Dictionary<int, LogEnd> logs, int lastId) =>
-        logs.Where(log => lastId == LeaderElection.NoBroker || MayReplace(image, topic, logs[lastId], log.Value))
-            .OrderByDescending(log => LogEnds.GetRank(log.Value))
-            .Select(log => log.Key)
-            .FirstOrDefault(lastId);
-
-    private static bool MayReplace(MetadataImage image, TopicImage topic, LogEnd last, LogEnd other) =>
-        LogEnds.Continues(other, last) && TopicPolicy.All.All(policy => policy.MayElectLonger(image, topic.Name, last, other));
-
     private static bool MayReport(MetadataImage image, PartitionImage partition, int id) =>
         image.Brokers.Find(id) is { } broker && LogEnds.AreReportedBy(broker) && broker.IsDirectoryOnline(partition.GetDirectory(id));
 
@@ -157,7 +165,7 @@ internal sealed class LogComparisons
 
         public Dictionary<int, (long BrokerEpoch, LogEnd Log)> Logs { get; } = [];
 
-        /// <summary>The time from which the last leader could have been elected, or null.</summary>
+        /// <summary>The time from which a leader could have been elected, or null.</summary>
         public long? SinceUs { get; set; }
 
         public Dictionary<int, LogEnd> GetElectable(MetadataImage image, LeaderElection election, PartitionImage partition) =>

@@ -15,6 +15,15 @@ public static class LogEnds
     /// <summary>Returns the epoch of a log's last record, or -1, and its end offset. A higher rank means a later log.</summary>
     internal static (int Epoch, long EndOffset) GetRank(LogEnd log) => (log.LastEpochs is [.., var last] ? last.Epoch : -1, log.EndOffset);
 
+    /// <summary>Returns false if a log is known to lack the last record below the high watermark of another.</summary>
+    internal static bool MayHaveCommitted(LogEnd log, LogEnd other) =>
+        log.EndOffset >= other.HighWatermark
+        && (FindEpochBefore(log, other.HighWatermark), FindEpochBefore(other, other.HighWatermark)) switch
+        {
+            ({ } epoch, { } otherEpoch) => epoch == otherEpoch,
+            _ => true,
+        };
+
     /// <summary>Returns whether a log has the last record of another, and either later ones or those of its hole.</summary>
     internal static bool Continues(LogEnd log, LogEnd prefix)
     {
@@ -26,8 +35,8 @@ public static class LogEnds
         }
 
         // The history may begin after that record, because of retention or because a report has only the last epochs.
-        return log.LastEpochs.FindLast(entry => entry.StartOffset < endOffset) is { } shared
-            ? shared.Epoch == epoch
-            : log.LastEpochs is [var first, ..] && first.Epoch >= epoch;
+        return FindEpochBefore(log, endOffset) is { } shared ? shared == epoch : log.LastEpochs is [var first, ..] && first.Epoch >= epoch;
     }
+
+    private static int? FindEpochBefore(LogEnd log, long offset) => log.LastEpochs.FindLast(entry => entry.StartOffset < offset)?.Epoch;
 }

@@ -28,7 +28,7 @@ internal abstract class TopicPolicy
     /// <summary>Adds the records that must be committed together with an unclean election that an operator has requested.</summary>
     public virtual void OnUncleanElection(string topic, Decision<MetadataRecord> decision) { }
 
-    /// <summary>Returns whether a replica's longer log may be elected instead of the last leader's, after both have crashed.</summary>
+    /// <summary>Returns whether a replica's longer log may be elected instead of the last leader's or another complete one.</summary>
     public virtual bool MayElectLonger(MetadataImage image, string topic, LogEnd last, LogEnd longer) => true;
 
     /// <summary>Returns whether <see cref="Apply"/> may remove the key, and an AlterConfigs request that omits it must keep it.</summary>

@@ -396,5 +396,6 @@ public sealed class LogMaintenance
     // If the disk is full, the old checkpoint stays until the next attempt.
     private void Guard(Action disk) => _disk.Health.Guard(disk);
 
-    private void Post(Action action) => _loop.Post(new ActionTask(action));
+    /// <summary>Runs an action that may block on the directory's disk. Thread-safe.</summary>
+    internal void Post(Action action) => _loop.Post(new ActionTask(action));
 }

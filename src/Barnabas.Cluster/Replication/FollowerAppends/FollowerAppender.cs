@@ -16,6 +16,7 @@ internal sealed class FollowerAppender(Replica replica)
     // The leader epoch in which the unverifiable records were discarded. Their replacements come from that leader, and discarding them too
     // would never end if its high watermark waits for this follower.
     private int _verifiedEpoch = -1;
+    private TailKeeper? _tail;
 
     /// <summary>The latest high watermark from this epoch's leader.</summary>
     public long HighWatermark { get; private set; }
@@ -114,6 +115,10 @@ internal sealed class FollowerAppender(Replica replica)
         var view = replica.View;
         var localEnd = view.Epochs.GetEndOffset(diverging.Epoch, view.LogEndOffset).StartOffset;
         var end = localEnd < 0 ? diverging.StartOffset : Math.Min(localEnd, diverging.StartOffset);
+        if (!MayTruncateTo(end, response))
+        {
+            return ErrorCode.ReplicaNotAvailable;
+        }
 
         // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
         // log.
@@ -215,6 +220,17 @@ internal sealed class FollowerAppender(Replica replica)
         var lacksCommitted =
             response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
         return mayBeCompacted && lacksCommitted && !response.IsLeaderIncomplete ? committed : null;
+    }
+
+    // Committed records are copied first, unless they are deleted, or follow a hole and are fetched again. Change rejects a stale response.
+    private bool MayTruncateTo(long offset, in LeaderResponse response)
+    {
+        replica.PublishStaged();
+        return Math.Max(offset, Math.Max(response.LogStartOffset, replica.View.LocalLogStartOffset)) >= replica.View.HighWatermark
+            || replica.HasHole
+            || Validate(response) != ErrorCode.None
+            || replica.Shard.Tails is not { } store
+            || (_tail ??= new TailKeeper(replica, store)).TryKeep(offset);
     }
 
     private ErrorCode RestartAt(in LeaderResponse response, long offset) =>
