@@ -57,7 +57,7 @@ internal sealed record FeaturePlan
             ["barnabas.log.journal"] = Has(Feature.Journal) ? "on" : "off",
             ["barnabas.log.journal.cache.bytes"] = $"{Pick(SimJournal.CacheBytes, 1 << 20)}",
             ["barnabas.log.journal.checkpoint.ms"] = $"{Pick(SimJournal.CheckpointMs, 2_000, 30_000)}",
-            ["barnabas.flush.on.ack"] = Pick("false", "false", "false", "true"),
+            ["barnabas.flush.on.ack"] = Pick("false", "false", "true", "true"),
             ["barnabas.schedule.trim.delay.ms"] = "0",
             ["barnabas.schedule.memory.bytes"] = $"{ScheduleEntryBytes * Pick(48, 96, 100_000)}",
             ["replica.alter.log.dirs.io.max.bytes.per.second"] = $"{MaxValueBytes * Pick(10L, 30, 100, 1_000_000)}",
@@ -134,6 +134,9 @@ internal sealed record FeaturePlan
     public IReadOnlyDictionary<string, string> Settings =>
         Has(Feature.Tiering) ? _settings.Concat(_tierSettings).ToDictionary() : _settings;
 
+    /// <summary>Whether the brokers acknowledge only what is on disk, so that all of them may lose power at once.</summary>
+    public bool Syncs => _settings["barnabas.flush.on.ack"] == "true";
+
     /// <summary>Whether nodes lack disk space and file descriptors.</summary>
     public bool HasShortages { get; init; }
 
@@ -159,5 +162,6 @@ internal sealed record FeaturePlan
 
     /// <inheritdoc/>
     public override string ToString() =>
-        $"{Features}; {Kind}, segments of {Shape.SegmentBytes} bytes{(IsForced ? ", forced" : "")}{(HasShortages ? ", shortages" : "")}";
+        $"{Features}; {Kind}, segments of {Shape.SegmentBytes} bytes{(IsForced ? ", forced" : "")}{(HasShortages ? ", shortages" : "")}"
+        + (Syncs ? ", synced" : "");
 }

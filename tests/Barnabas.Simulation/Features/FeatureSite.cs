@@ -46,6 +46,7 @@ internal sealed class FeatureSite
         {
             Topics = plan.Topics,
             IsWriting = false,
+            PowerFaultChance = plan.Syncs ? 0.5 : 0,
             ValidatesSchemas = plan.ValidatesKeys,
             WrapBrokerHandler = handler =>
                 ShareBugs.Wrap(

@@ -26,6 +26,7 @@ public sealed class FeatureTests(ITestOutputHelper output)
             "PowerLoss",
             "ProcessCrash",
             "isolation",
+            PowerFaults.Blackout,
             FeatureSite.ClocksCorrected,
             DiskShortage.Full,
             Healing.CorruptionInjector.Marked,
