@@ -266,7 +266,7 @@ public class ProduceFetchTests
         {
             var part = client.Call<ProduceResponse>(Produce(-1, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
             Assert.Equal((ErrorCode.None, (long)i), (part.ErrorCode, part.BaseOffset));
-            await server.OnShard(0, r => Assert.True(r.Log.RecoveryPoint > i));
+            await server.OnShard(0, r => Assert.True(r.Log.DurableEndOffset > i));
         }
     }
 
@@ -284,7 +284,7 @@ public class ProduceFetchTests
             var part = client.Call<ProduceResponse>(Produce(acks, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
             Assert.Equal((ErrorCode.None, (long)i), (part.ErrorCode, part.BaseOffset));
             var unflushed = long.MaxValue;
-            await server.OnShard(0, r => unflushed = r.Log.LogEndOffset - r.Log.RecoveryPoint);
+            await server.OnShard(0, r => unflushed = r.Log.LogEndOffset - r.Log.DurableEndOffset);
             Assert.InRange(unflushed, 0, flushMessages - 1);
         }
     }
