@@ -42,7 +42,7 @@ internal sealed record BrokerSetup(string Group)
 
     public bool IncludesKafka => Peer == "Kafka";
 
-    /// <summary>Returns a setup whose brokers acknowledge a write only after fsync.</summary>
+    /// <summary>Returns a setup in which Kafka, and a baseline of version 0.3.0, also acknowledge a write only after fsync.</summary>
     public BrokerSetup WithFsync() =>
         this with
         {

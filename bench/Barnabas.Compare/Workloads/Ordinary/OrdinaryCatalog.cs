@@ -7,12 +7,14 @@ internal static class OrdinaryCatalog
         NodeTls = Node with { UsesTls = true },
         Cluster = Node with { Nodes = 3 },
         ClusterTls = Cluster with { UsesTls = true },
+        Synced = Cluster.WithFsync(),
         Alone = Cluster with { RunsAlone = true };
 
     private static readonly ClientShape Defaults = new(ValueBytes: 1000);
     private static readonly ClientShape Bulk = Defaults with { ProducerSettings = "batch.size=262144" };
     private static readonly ClientShape Steady = Defaults with { Consumers = 1, Rate = 5000, ProducerSettings = "linger.ms=1" };
     private static readonly ClientShape OpenMessaging = Steady with { Producers = 4, Consumers = 4, HasKeys = true };
+    private static readonly ClientShape Wide = Steady with { Rate = 2000, HasKeys = true };
     private static readonly ClientShape Quiet = Steady with { Rate = 300, HasKeys = true, ProducerSettings = "linger.ms=0" };
 
     // Full default buffers of 32 producers would take longer to drain than a round lasts.
@@ -53,10 +55,22 @@ internal static class OrdinaryCatalog
                 Traffic("cluster-defaults", "Produce with default batching", Cluster, 12, Defaults),
                 Traffic("cluster-producers", "32 producers of 100 B records", Cluster, 48, Many),
                 Traffic("cluster-steady", "48 partitions, 5,000 records/s", Cluster, 48, Steady),
-                Traffic("cluster-wide", "500 partitions, 2,000 keyed records/s", Cluster, 500, Steady with { Rate = 2000, HasKeys = true }),
+                Traffic("cluster-wide", "500 partitions, 2,000 keyed records/s", Cluster, 500, Wide),
                 new IdleWorkload("cluster-idle", "300 partitions without clients", Cluster, 300),
                 Traffic("cluster-tls-produce", "Produce and replicate over TLS", ClusterTls, 12, Defaults),
                 new BacklogWorkload("cluster-tls-consume", "Consume over TLS", ClusterTls, 12),
+            ]
+        ),
+        new(
+            Section.Cluster,
+            "synced",
+            [
+                Traffic("synced-bulk", "Produce in batches of 256 KiB, both with fsync", Synced, 12, Bulk),
+                Traffic("synced-defaults", "Produce with default batching, both with fsync", Synced, 12, Defaults),
+                Traffic("synced-producers", "32 producers of 100 B records, both with fsync", Synced, 48, Many),
+                Traffic("synced-steady", "48 partitions, 5,000 records/s, both with fsync", Synced, 48, Steady),
+                Traffic("synced-wide", "500 partitions, 2,000 keyed records/s, both with fsync", Synced, 500, Wide),
+                new FollowerReturnWorkload("follower-return", "A crashed follower of 2,000 active partitions returns", Alone, 2000, Wide),
             ]
         ),
         new(Section.Cluster, "rates", Rates),
