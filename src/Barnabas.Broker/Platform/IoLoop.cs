@@ -63,6 +63,12 @@ public abstract class IoLoop : IDisposable
     public bool SharesTasks { get; set; }
 
     /// <summary>
+    /// Whether an I/O thread wakes this one only at the end of its iteration, so that all partitions of a request arrive together and share
+    /// a sync. Set it before <see cref="Start"/>.
+    /// </summary>
+    public bool IsWokenAfterIteration { get; set; }
+
+    /// <summary>
     /// The thread to which this one may leave its work, or null. Set it before <see cref="Start"/>, and dispose that thread after this one.
     /// </summary>
     public IoLoop? Partner { get; set; }
@@ -96,7 +102,11 @@ public abstract class IoLoop : IDisposable
     public void Post(LoopTask task)
     {
         _queue.Post(task);
-        if (!SharesTasks || Volatile.Read(ref _awake) == 1 || _current is not { SharesTasks: true, _spareTicks: > 0 } poster)
+        if (
+            Volatile.Read(ref _awake) == 1
+            || _current is not { SharesTasks: true } poster
+            || !(IsWokenAfterIteration || (SharesTasks && poster._spareTicks > 0))
+        )
         {
             WakeIfAsleep();
         }
@@ -351,7 +361,7 @@ public abstract class IoLoop : IDisposable
         for (var i = 0; i < _unwoken.Count; i++)
         {
             var other = _unwoken[i];
-            if (Volatile.Read(ref other._awake) == 0 && other._running.TryEnter())
+            if (other.SharesTasks && Volatile.Read(ref other._awake) == 0 && other._running.TryEnter())
             {
                 // Its partner takes this lock in every iteration, and must not wait for a third thread.
                 if (!other._isConsolidated || other.Partner == this)

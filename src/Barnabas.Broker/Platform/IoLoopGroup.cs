@@ -104,7 +104,9 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     {
         lock (_disks)
         {
-            _disks.Add(new DiskThread(BackgroundLoops, SharedThreads.NewLoop(Kind, $"disk-{_disks.Count}")));
+            var thread = SharedThreads.NewLoop(Kind, $"disk-{_disks.Count}");
+            thread.IsWokenAfterIteration = true;
+            _disks.Add(new DiskThread(BackgroundLoops, thread));
             return _disks[^1];
         }
     }
