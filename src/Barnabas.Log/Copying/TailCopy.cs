@@ -59,7 +59,7 @@ public sealed class TailCopy : IDisposable
         chunk = chunk[..segment.Lease.Data.Read(chunk, position)];
         using (var file = _disk.Open(SegmentNames.GetPath(Path, segment.BaseOffset, SegmentNames.Data), FileOpen.OpenOrCreate))
         {
-            // One sync of a whole segment would hold up the flushes that acknowledgements wait for.
+            // One sync of a whole segment would hold up the syncs that acknowledgements wait for.
             file.Write(chunk, _copied);
             file.Sync();
         }

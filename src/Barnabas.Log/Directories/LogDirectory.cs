@@ -66,6 +66,7 @@ public sealed class LogDirectory : IDisposable
         LogStarts = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.LogStarts));
         HighWatermarks = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.HighWatermarks));
         CleanerOffsets = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.CleanerOffsets));
+        DurableEnds = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.DurableEnds));
         var found = DirectoryListing.Read(disk, path, forEach);
         Partitions = found.Partitions;
         Futures = found.Futures;
@@ -109,9 +110,12 @@ public sealed class LogDirectory : IDisposable
     /// <summary>The cleaner offsets, only of logs that have been compacted.</summary>
     public DirectoryCheckpoint CleanerOffsets { get; }
 
+    /// <summary>The durable end offsets, only of logs that sync their records. Apache Kafka and earlier releases ignore the file.</summary>
+    public DirectoryCheckpoint DurableEnds { get; }
+
     /// <summary>The checkpoints that were ignored at startup, because their files are malformed.</summary>
     public IEnumerable<DirectoryCheckpoint> MalformedCheckpoints =>
-        new[] { RecoveryPoints, HighWatermarks, CleanerOffsets }.Where(checkpoint => checkpoint.Error is not null);
+        new[] { RecoveryPoints, HighWatermarks, CleanerOffsets, DurableEnds }.Where(checkpoint => checkpoint.Error is not null);
 
     /// <summary>The partition directories found at startup.</summary>
     public IReadOnlyList<PartitionDirectory> Partitions { get; }
@@ -276,7 +280,7 @@ public sealed class LogDirectory : IDisposable
     {
         JournalReserve.Release();
         var mode = discardsMissing ? ReplayMode.DiscardMissing : ReplayMode.Complete;
-        return HasJournal ? new JournalReplay(_disk, Path, Partitions, mode).Run() : null;
+        return HasJournal ? new JournalReplay(_disk, Path, Partitions, mode) { OnDamage = ForgetDurability }.Run() : null;
     }
 
     /// <summary>
@@ -417,7 +421,7 @@ public sealed class LogDirectory : IDisposable
     /// </summary>
     public void PruneCheckpoints(IReadOnlySet<TopicPartition> partitions)
     {
-        foreach (var checkpoint in (DirectoryCheckpoint[])[RecoveryPoints, LogStarts, HighWatermarks, CleanerOffsets])
+        foreach (var checkpoint in (DirectoryCheckpoint[])[RecoveryPoints, LogStarts, HighWatermarks, CleanerOffsets, DurableEnds])
         {
             checkpoint.Prune(partitions);
         }
@@ -509,6 +513,13 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
 
+    // Any log may lack acknowledged records, and may have later ones after the hole. Nothing shows that once the journal is gone.
+    private void ForgetDurability()
+    {
+        SyncedLogs.Delete();
+        DurableEnds.Prune(new HashSet<TopicPartition>());
+    }
+
     // A long topic name is shortened.
     private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId) =>
         from stray in _strays
@@ -541,6 +552,7 @@ public sealed class LogDirectory : IDisposable
                 TruncatesAtHole = canRefetch,
                 IsReplicated = isReplicated,
                 RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
+                DurableEndOffset = DurableEnds.FindLoaded(partition),
                 LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
                 HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,
                 FirstDirtyOffset = CleanerOffsets.FindLoaded(partition) ?? -1,

@@ -18,7 +18,8 @@ internal static class OffsetCheckpoint
     internal const string RecoveryPoints = "recovery-point-offset-checkpoint",
         LogStarts = "log-start-offset-checkpoint",
         HighWatermarks = "replication-offset-checkpoint",
-        CleanerOffsets = "cleaner-offset-checkpoint";
+        CleanerOffsets = "cleaner-offset-checkpoint",
+        DurableEnds = "barnabas-durable-offsets";
 
     /// <summary>
     /// Returns the offsets in a file, or none if it is missing. A malformed file causes an <see cref="IOException"/>, as in Kafka.

@@ -25,7 +25,7 @@ internal static class ParentDirectories
             }
             catch (IOException e) when (e is DiskAccessException or { HResult: InvalidArgument or ReadOnlyFileSystem })
             {
-                // The broker's user needs no right to read an ancestor, and a read-only ancestor has no new entry.
+                // The broker's user needs no permission to read an ancestor, and a read-only ancestor has no new entry.
             }
         }
     }

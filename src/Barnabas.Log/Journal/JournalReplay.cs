@@ -51,6 +51,9 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
     private bool _hasLostUnsyncedFrames,
         _hasDamage;
 
+    /// <summary>Runs before the journal is deleted, if synced frames were corrupt.</summary>
+    internal Action? OnDamage { get; init; }
+
     private IEnumerable<Target> Targets => _targets.Values.OfType<Target>();
 
     /// <exception cref="IOException">The disk failed, or the journal cannot be applied. The journal is unchanged.</exception>
@@ -85,8 +88,7 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
 
         if (_hasDamage)
         {
-            // Any log may lack acknowledged records, and nothing shows that once the journal is gone.
-            new SyncedLogsFile(disk, logDirectory).Delete();
+            OnDamage?.Invoke();
         }
 
         var journal = new JournalDirectory(disk, logDirectory);

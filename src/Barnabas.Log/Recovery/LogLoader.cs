@@ -39,6 +39,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     private bool _isEpochFileInvalid;
     private bool _needsDirectorySync = request is { IsClean: false, IsSynced: false };
     private List<SealMarker>? _lostEnd;
+    private string? _savedTail;
 
     internal OpenedLog Load()
     {
@@ -270,6 +271,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             new RecoveryReport(_scanned.Count, _bytesTruncated, corruptRanges, _lost)
             {
                 HoleOffset = _holeOffset,
+                SavedTail = _savedTail,
                 Missing = [.. segments.Select(segment => segment.MissingBefore).OfType<MissingRange>()],
                 CorruptSwaps = _corruptSwaps,
                 Rebuilt = _rebuilt,
@@ -425,7 +427,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var epochs = scan.Run(
             _epochs,
             () => !isShortened && HasValidBatchAfter(baseOffsets, index),
-            TruncatesAtHole ? _recoveryPoint : long.MaxValue
+            TruncatesAtHole || (SyncsRecords && !request.IsClean) ? DurableEnd : long.MaxValue
         );
         if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
@@ -465,9 +467,15 @@ internal sealed class LogLoader(LogOpenRequest request)
             return true;
         }
 
-        if (scan.EndsAtHole || (!isTorn && HasValidBatchAfter(baseOffsets, index)))
+        // No interrupted write leaves invalid bytes below the durable end.
+        var isCorruptEnd = isTorn && !request.IsClean && _logEnd < request.DurableEndOffset;
+        if (scan.EndsAtHole || isCorruptEnd || (!isTorn && HasValidBatchAfter(baseOffsets, index)))
         {
             _holeOffset = _logEnd;
+            _savedTail =
+                TruncatesAtHole && !isCorruptEnd
+                    ? null
+                    : UnflushedTail.Save(_disk, _directory, segment.BaseOffset, (int)scan.ValidBytes, request.NowMs);
         }
 
         // The torn tail is the only evidence that the log ends here, so later segments are deleted before the tail is truncated.
@@ -508,8 +516,14 @@ internal sealed class LogLoader(LogOpenRequest request)
     private static long NextBase(List<long> baseOffsets, int index) =>
         index < baseOffsets.Count - 1 ? baseOffsets[index + 1] : long.MaxValue;
 
-    // Data above the recovery point is not guaranteed to survive a power failure.
-    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= _recoveryPoint;
+    // Data from this offset on is not known to have been on disk before the crash. After a truncation, the checkpoint is too high for a
+    // few seconds, in which a hole is kept and repaired like corruption.
+    private long DurableEnd => Math.Max(_recoveryPoint, request.DurableEndOffset ?? 0);
+
+    // A producer would store a batch after a hole again, when it retries the lost one.
+    private bool SyncsRecords => request.DurableEndOffset is not null;
+
+    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= DurableEnd;
 
     private bool RemovesHoles => request.RemovesHoles && !request.IsClean;
 
@@ -549,7 +563,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         !request.IsClean
         && index < baseOffsets.Count - 1
         && IsEndMissing(baseOffsets[index + 1])
-        && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
+        && (TruncatesAtHole || (SyncsRecords && _logEnd >= DurableEnd) || !HasValidBatchAfter(baseOffsets, index));
 
     /// <summary>
     /// Returns whether a later segment starts with a valid batch. If so, invalid bytes at the end of this segment are corruption, not a

@@ -29,6 +29,12 @@ public sealed record LogOpenRequest
     public long RecoveryPoint { get; init; }
 
     /// <summary>
+    /// The checkpointed <see cref="PartitionLog.DurableEndOffset"/> of a log that syncs its records, or null. Invalid bytes below it are
+    /// corruption. Above it, they end the log, because no later record can have been acknowledged unless the disk has corrupted them.
+    /// </summary>
+    public long? DurableEndOffset { get; init; }
+
+    /// <summary>
     /// Whether to remove holes in unflushed data and keep the valid records after them. If false, as for the metadata log, such a hole is
     /// treated as ordinary corruption.
     /// </summary>
@@ -71,6 +77,9 @@ public sealed record RecoveryReport(
 {
     /// <summary>The offset of the hole at which the log was truncated, or null. See <see cref="LogOpenRequest.TruncatesAtHole"/>.</summary>
     public long? HoleOffset { get; init; }
+
+    /// <summary>The file that has the bytes from <see cref="HoleOffset"/> on, if they may be the only copy; or null.</summary>
+    public string? SavedTail { get; init; }
 
     /// <summary>The records of flushed segments that another program has deleted or shortened.</summary>
     public IReadOnlyList<MissingRange> Missing { get; init; } = [];

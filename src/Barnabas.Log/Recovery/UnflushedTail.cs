@@ -5,7 +5,7 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// The end of a metadata log, after its last committed record, that a power failure or a failed sync has left with a hole. A disk writes
+/// The end of a log, after its last acknowledged record, that a power failure or a failed sync has left with a hole. A disk writes
 /// unsynced pages in any order, so valid batches can follow the hole. Stateless; blocks.
 /// </summary>
 public static class UnflushedTail

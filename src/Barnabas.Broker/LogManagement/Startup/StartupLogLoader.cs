@@ -257,8 +257,12 @@ internal sealed class StartupLogLoader(
         {
             dependencies.Log.Warn(
                 "recovery",
-                $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
-                    + "this replica fetches the records from the leader again"
+                $"{partition}: truncated the log to offset {hole}, where records are missing or corrupt; "
+                    + (
+                        report.SavedTail is { } path
+                            ? $"the rest is kept in {path}, and has acknowledged records if the disk has corrupted it"
+                            : "this replica fetches the records from the leader again"
+                    )
             );
         }
         else if (report.BytesTruncated > 0)
@@ -273,8 +277,8 @@ internal sealed class StartupLogLoader(
         {
             dependencies.Log.Error(
                 "recovery",
-                $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
-                    + "been flushed when the host went down; the records after them are kept"
+                $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which were unsynced when the "
+                    + "host went down, or are corrupt in the shared journal; the records after them are kept"
             );
         }
 

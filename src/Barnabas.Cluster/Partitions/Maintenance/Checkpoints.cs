@@ -23,6 +23,9 @@ public sealed class Checkpoints(
     // The cleaner requests a checkpoint at every startup. Avoid two fsyncs when there is nothing to write.
     private List<PartitionOffset>? _cleanerOffsets = directory.CleanerOffsets.HadEntries ? null : [];
 
+    // A directory in which no topic syncs gets no such file.
+    private List<PartitionOffset>? _durableEnds = directory.DurableEnds.HadEntries ? null : [];
+
     /// <summary>Returns the replicas that are moving to this directory from another one, until they are in it.</summary>
     public Func<IEnumerable<Replica>> GetArriving { get; init; } = static () => [];
 
@@ -39,7 +42,14 @@ public sealed class Checkpoints(
             return view.LogStartOffset > impliedOffset ? view.LogStartOffset : null;
         });
 
-    public void WriteHighWatermarks() => Write(ref _highWatermarks, directory.HighWatermarks, replica => replica.View.HighWatermark);
+    /// <summary>Writes the high watermarks, and the durable end offsets of the logs that sync.</summary>
+    public void WriteHighWatermarks()
+    {
+        Write(ref _highWatermarks, directory.HighWatermarks, replica => replica.View.HighWatermark);
+        Write(ref _durableEnds, directory.DurableEnds, replica =>
+            replica.State.Config.SyncsRecords ? Math.Min(replica.Syncs.PublishedEndOffset, replica.Log.DurableEndOffset) : null
+        );
+    }
 
     /// <summary>Writes each log's first dirty offset.</summary>
     public void WriteCleanerOffsets() =>

@@ -28,6 +28,7 @@ internal sealed class JournalFixture : IDisposable
     public static readonly Uuid TopicId = new(1, 1);
     private readonly TempFolder _folder = new();
     private readonly LogConfig _config;
+    private readonly List<OpenedLog> _opened = [];
     private LogDirectory _directory;
 
     public JournalFixture(JournalMode mode, int partitions, LogConfig? config = null, int shardCacheBytes = 1 << 20)
@@ -157,22 +158,28 @@ internal sealed class JournalFixture : IDisposable
         return _directory.ReplayJournal(discardsMissing);
     }
 
-    /// <summary>Recovers a log after <see cref="Replay"/>.</summary>
+    /// <summary>Writes the high watermarks and the durable end offsets.</summary>
+    public void WriteCheckpoints() => new Checkpoints(_directory, () => Replicas).WriteHighWatermarks();
+
+    /// <summary>Recovers a log after <see cref="Replay"/>, and reads it.</summary>
     public (long[] Offsets, RecoveryReport Report) Recover(int partition)
     {
-        var opened = _directory.OpenLog(
-            _directory.Partitions.Single(found => found.Partition.Partition == partition),
-            _config,
-            Host.WallMs
-        );
-        var offsets = Read(opened.Log.View);
-        opened.Log.Abandon();
-        return (offsets, opened.Report);
+        var opened = Open(partition);
+        return (Read(opened.Log.View), opened.Report);
+    }
+
+    /// <summary>Recovers a log after <see cref="Replay"/>. It stays open until the fixture is disposed.</summary>
+    public OpenedLog Open(int partition)
+    {
+        var found = _directory.Partitions.Single(each => each.Partition.Partition == partition);
+        _opened.Add(_directory.OpenLog(found, _config, Host.WallMs));
+        return _opened[^1];
     }
 
     public void Dispose()
     {
         Crash();
+        _opened.ForEach(opened => opened.Log.Abandon());
         _folder.Dispose();
     }
 

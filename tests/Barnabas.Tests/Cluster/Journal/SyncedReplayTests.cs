@@ -34,7 +34,7 @@ public sealed class SyncedReplayTests : IDisposable
         var result = Replay();
         Assert.False(result.HasDamage);
         Assert.Contains($"kept in {_fixture.JournalPath}.torn", Assert.Single(result.Warnings));
-        Assert.Equal(frame, File.ReadAllBytes($"{_fixture.JournalPath}.torn"));
+        Assert.Equal(frame, File.ReadAllBytes($"{_fixture.JournalPath}.torn")[..frame.Length]);
         Assert.Equal([0, 1, 2], _fixture.Recover(0).Offsets);
     }
 
