@@ -62,7 +62,7 @@ public sealed class ConfigsImage
     /// <summary>The backups of topic settings. They are not among the values of <see cref="ConfigResource.ClusterDefault"/>.</summary>
     public TopicSettingBackups Backups { get; }
 
-    /// <summary>Whether the setting of any topic or broker asks for a sync before every acknowledgment.</summary>
+    /// <summary>Whether the setting of any topic or broker requests a sync before every acknowledgment.</summary>
     public bool RequestsSyncs => _syncRequests > 0;
 
     /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>

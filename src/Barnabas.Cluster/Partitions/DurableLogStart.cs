@@ -6,11 +6,11 @@ namespace Barnabas.Cluster.Partitions;
 /// Checkpoints a replica's log start offset as soon as it changes. The log is flushed first, because its end may have the only other
 /// copies of the deleted records. Owned by the partition's shard.
 /// </summary>
-internal sealed class DurableLogStart(Replica replica)
+internal sealed class DurableLogStart(Replica replica, long storedOffset)
 {
     private const long RetryMs = 500;
 
-    private long _storedOffset;
+    private long _storedOffset = storedOffset;
     private (long StartOffset, long EndOffset)? _pending;
     private bool _isWriting;
 

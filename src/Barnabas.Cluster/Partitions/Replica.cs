@@ -49,6 +49,7 @@ public sealed class Replica
     private int _changePeriod;
     private bool _touched;
     private bool _hasEnded;
+    private bool _awaitsDrain;
     private volatile int _suspensions;
     private volatile RepairOutlook _repairOutlook;
     private (long End, Action Notify)? _pendingHandOver;
@@ -71,7 +72,9 @@ public sealed class Replica
         TopicId = topicId;
         Followers = new FollowerProgress(this);
         Following = new FollowerAppender(this);
-        Flushes = new ReplicaFlushes(this);
+
+        // The checkpoint in the destination of a move may lack the log start offset.
+        Flushes = new ReplicaFlushes(this, openedLogStart: replaced is null ? log.View.LogStartOffset : 0);
         Syncs = new ReplicaSyncs(this);
         _deletions = new ParkedDeletions(this);
         _leader = replaced?._leader ?? new LeaderState();
@@ -269,8 +272,8 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Starts the extensions, and schedules a flush of the records that a crash left above the recovery point, because they
-    /// are visible and may be compacted. Call on the shard.
+    /// Starts the extensions, and schedules a flush of the sealed segments that a crash left above the recovery point, because they cannot
+    /// be compacted until then. Call on the shard.
     /// </summary>
     internal void Begin()
     {
@@ -445,6 +448,8 @@ public sealed class Replica
             return;
         }
 
+        // An earlier deletion may have left its log start offset unstored.
+        Touch();
         _deletions.Add(new ParkedDeletion(offset == -1 ? _highWatermark : offset, getLiveFollowers, respond), timeoutMs);
     }
 
@@ -602,7 +607,7 @@ public sealed class Replica
         Syncs.EndTurn();
     }
 
-    /// <summary>Completes a flush, which releases the acknowledgements that waited for it.</summary>
+    /// <summary>Completes a flush, which advances the recovery point.</summary>
     internal void OnFlushed(FlushJob job)
     {
         Shard.Loop.CheckOwned();
@@ -791,9 +796,11 @@ public sealed class Replica
     /// </summary>
     internal bool PrepareTruncation()
     {
-        if (_log.IsInJournal)
+        if (_log.IsInJournal && !_awaitsDrain)
         {
-            Shard.Journal!.Shared.RequestDrain();
+            // Each further request during the checkpoint would cause another one.
+            _awaitsDrain = true;
+            Shard.Journal!.Shared.AfterDrain(() => Shard.Loop.Post(new ActionTask(() => _awaitsDrain = false)));
         }
 
         return !Flushes.HasJobs && !Syncs.IsRunning && !_log.IsInJournal;
@@ -1000,7 +1007,7 @@ public sealed class Replica
     {
         _deletions.Fail(error);
         Flushes.Stop();
-        Syncs.WakeAll();
+        Syncs.Stop();
         CompleteHandOverIfReplicated();
         Extensions.OnFailed(error);
         WakeReaders();

@@ -8,11 +8,14 @@ namespace Barnabas.Cluster.Partitions;
 /// Schedules a replica's flushes, which advance its recovery point: by time as the topic configures, and always for rolled segments. Also
 /// tracks the jobs that use the log's files. Acknowledgments wait only for <see cref="ReplicaSyncs"/>. Owned by the partition's shard.
 /// </summary>
-internal sealed class ReplicaFlushes(Replica replica)
+/// <param name="replica">The replica.</param>
+/// <param name="openedLogStart">The log start offset that the log's files had when it was opened.</param>
+internal sealed class ReplicaFlushes(Replica replica, long openedLogStart)
 {
     private const long RetryUs = 500_000;
 
     private DurableLogStart? _logStart;
+    private ShardWaiters _logStartWaiters;
     private ActionTimer? _timer;
     private int _jobs;
     private bool _isRunning,
@@ -31,7 +34,13 @@ internal sealed class ReplicaFlushes(Replica replica)
     private LogConfig Config => replica.State.Config;
 
     /// <summary>Returns the log start offset that the replica may confirm, given the current one. Thread-safe.</summary>
-    public long GetStoredLogStart(long offset) => Config.StoresLogStart ? Volatile.Read(ref _logStart)?.StoredOffset ?? 0 : offset;
+    public long GetStoredLogStart(long offset) =>
+        Config.StoresLogStart ? Volatile.Read(ref _logStart)?.StoredOffset ?? openedLogStart : offset;
+
+    /// <summary>
+    /// Runs an action as soon as <see cref="IsLogStartStored"/>, or the replica is offline. That may be during this call.
+    /// </summary>
+    public void WhenLogStartStored(Action action) => _logStartWaiters.RunOrAdd(action, replica.Failure is not null || IsLogStartStored);
 
     /// <summary>Starts a flush if one is due, and none is running. Call at the end of a turn.</summary>
     public void FlushIfNeeded()
@@ -39,7 +48,12 @@ internal sealed class ReplicaFlushes(Replica replica)
         if (Config.StoresLogStart && (_logStart is not null || !IsLogStartStored))
         {
             // The syncs of a topic that has them make a flush unnecessary.
-            _isDue |= (_logStart ??= new DurableLogStart(replica)).Advance() && !Config.SyncsRecords;
+            _isDue |= (_logStart ??= new DurableLogStart(replica, openedLogStart)).Advance() && !Config.SyncsRecords;
+        }
+
+        if (!_logStartWaiters.IsEmpty && IsLogStartStored)
+        {
+            _logStartWaiters.WakeAll();
         }
 
         var includesActive = _isDue && Log.LogEndOffset > Log.RecoveryPoint;
@@ -90,9 +104,10 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>Called when a deletion job has renamed its files.</summary>
     public void OnDeleteEnded() => _jobs--;
 
-    /// <summary>Cancels the flush timer when the log goes offline.</summary>
+    /// <summary>Cancels the flush timer and ends the waits when the log goes offline.</summary>
     public void Stop()
     {
+        _logStartWaiters.WakeAll();
         if (_timer is not null)
         {
             replica.Shard.Loop.Timers.Cancel(_timer);

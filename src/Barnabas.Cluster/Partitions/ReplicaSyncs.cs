@@ -13,7 +13,7 @@ internal sealed class ReplicaSyncs(Replica replica)
     // A check at every sync of the journal would add the system call per partition that the journal exists to save.
     private const long DirectoryCheckUs = 1_000_000;
 
-    private List<Action>? _waiters;
+    private ShardWaiters _waiters;
     private long _publishedEnd,
         _nextDirectoryCheckUs;
     private int _journalSyncs;
@@ -39,28 +39,16 @@ internal sealed class ReplicaSyncs(Replica replica)
         || (Log.Config.SyncsMarkers && Log.HasUnsyncedMarker)
         || _journalSyncs > 0;
 
-    private bool IsStored => StoredEndOffset == Log.LogEndOffset && replica.Flushes.IsLogStartStored;
+    private bool IsStored => StoredEndOffset == Log.LogEndOffset;
 
     /// <summary>Updates <see cref="PublishedEndOffset"/>. Call it before the log publishes a view with more records.</summary>
     public void Publish() => Volatile.Write(ref _publishedEnd, StoredEndOffset);
 
-    /// <summary>
-    /// Runs an action on the shard as soon as all records and the log start offset are stored, or the replica is offline. That may be
-    /// during this call.
-    /// </summary>
-    public void WhenStored(Action action)
-    {
-        if (replica.Failure is not null || IsStored)
-        {
-            action();
-            return;
-        }
-
-        (_waiters ??= []).Add(action);
-    }
+    /// <summary>Runs an action as soon as all records are stored, or the replica is offline. That may be during this call.</summary>
+    public void WhenStored(Action action) => _waiters.RunOrAdd(action, replica.Failure is not null || IsStored);
 
     /// <summary>Cancels a call of <see cref="WhenStored"/>.</summary>
-    public void StopWaiting(Action action) => _waiters?.Remove(action);
+    public void StopWaiting(Action action) => _waiters.Remove(action);
 
     /// <summary>
     /// Starts a sync of the segments if the journal's syncs are not enough, and wakes the waiters. Only one such sync runs at a time, and
@@ -84,21 +72,14 @@ internal sealed class ReplicaSyncs(Replica replica)
             }
         }
 
-        if (_waiters is { Count: > 0 } && IsStored)
+        if (!_waiters.IsEmpty && IsStored)
         {
-            WakeAll();
+            _waiters.WakeAll();
         }
     }
 
-    /// <summary>Runs the actions of <see cref="WhenStored"/>, also when the replica goes offline.</summary>
-    public void WakeAll()
-    {
-        while (_waiters is [.., var last])
-        {
-            _waiters.RemoveAt(_waiters.Count - 1);
-            last();
-        }
-    }
+    /// <summary>Ends the waits when the replica goes offline.</summary>
+    public void Stop() => _waiters.WakeAll();
 
     /// <summary>
     /// Counts an entry for the journal's next sync. Returns whether that sync should check that the log's directory exists.

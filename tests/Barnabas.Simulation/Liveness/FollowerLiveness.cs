@@ -33,7 +33,10 @@ internal static class FollowerLiveness
         return followed.IsInSession
             && sent.EndOffset == actual.EndOffset
             && (sent.LastEpoch == actual.LastEpoch || followed.Replica.View.LogStartOffset == actual.EndOffset)
-            && sent.StartOffset >= Math.Min(actual.StartOffset, followed.Replica.Following.LogStartOffset);
+            && (
+                followed.AwaitsLogStart
+                || sent.StartOffset >= Math.Min(followed.Replica.View.LogStartOffset, followed.Replica.Following.LogStartOffset)
+            );
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_isInFlight")]

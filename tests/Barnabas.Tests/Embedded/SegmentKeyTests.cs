@@ -222,6 +222,19 @@ public sealed class SegmentKeyTests
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
     }
 
+    [Fact]
+    public async Task Acknowledged_deletion_survives_a_crash_and_can_be_repeated()
+    {
+        await using var broker = await ConfiguredBroker.Start("");
+        broker.Create("t");
+        broker.Produce("t");
+        broker.Produce("t");
+        Delete(broker, "t", 1);
+        await using var killed = await ConfiguredBroker.Start("", copyOf: broker);
+        Assert.Equal(1, killed.Broker.Running!.Replicas.Find("t", 0)!.View.LogStartOffset);
+        Delete(killed, "t", 1);
+    }
+
     private static void Delete(ConfiguredBroker broker, string topic, long before)
     {
         var response = broker.Client.Call<DeleteRecordsResponse>(

@@ -52,6 +52,9 @@ internal sealed class FollowedPartition
     /// <summary>Whether a response is being applied or stored, or the partition is backing off.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>Whether the position must be sent again when the replica has stored its log start offset.</summary>
+    public bool AwaitsLogStart { get; set; }
+
     /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
     public long Lag { get; set; } = -1;
 

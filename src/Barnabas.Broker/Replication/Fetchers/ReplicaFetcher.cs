@@ -54,6 +54,7 @@ internal sealed record ReplicaFetcherDependencies(
 internal sealed class ReplicaFetcher
 {
     private const long ShortRetryMs = 2,
+        MaxShortRetryMs = 100,
         InitialBackoffMs = 20,
         SidelinedCheckMs = 2_000,
         WarningIntervalMs = 600_000;
@@ -315,20 +316,33 @@ internal sealed class ReplicaFetcher
     {
         followed.IsBusy = true;
         Forget(followed);
-        followed.Task.WhenStored(() =>
-            _shared.Loop.Post(
-                new ActionTask(() =>
-                {
-                    if (followed.IsCurrent)
-                    {
-                        Continue(followed);
-                        InterruptFetch();
-                        FetchNext();
-                    }
-                })
-            )
-        );
+        followed.Task.WhenStored(() => PostResumption(followed, () => Continue(followed)));
     }
+
+    // The leader acknowledges a deletion only when the position has its log start offset.
+    private void AwaitLogStart(FollowedPartition followed)
+    {
+        followed.AwaitsLogStart = true;
+        followed.Task.WhenLogStartStored(() => PostResumption(followed, () =>
+            {
+                followed.AwaitsLogStart = false;
+                _updated.Add(followed);
+            }));
+    }
+
+    // Runs on the partition's shard. The pending fetch lacks the new position.
+    private void PostResumption(FollowedPartition followed, Action resume) =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                if (followed.IsCurrent)
+                {
+                    resume();
+                    InterruptFetch();
+                    FetchNext();
+                }
+            })
+        );
 
     // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
     private int GetMaxWaitMs()
@@ -348,6 +362,11 @@ internal sealed class ReplicaFetcher
 
     private void AddIfChanged(FollowedPartition followed)
     {
+        if (!followed.AwaitsLogStart && followed.Task.IsStoringLogStart)
+        {
+            AwaitLogStart(followed);
+        }
+
         var position = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
         if (followed.IsInSession && position == followed.Requested)
         {
@@ -556,7 +575,7 @@ internal sealed class ReplicaFetcher
             {
                 followed.Replica.Shard.Loop.Post(followed.Task);
             }
-        }).Set(ShortRetryMs);
+        }).Set(new RetryBackoff(ShortRetryMs, MaxShortRetryMs).GetDelayMs(followed.ErrorCount++));
 
     private void ResetLog(FollowedPartition followed, ErrorCode error, long leaderStartOffset)
     {

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions.DiskHealth;
@@ -58,9 +59,9 @@ internal sealed class SegmentSyncs(Loop loop, DirectoryHealth health)
         {
             health.OnResourceExhausted(exhausted);
         }
-        else if (error is not null && DirectoryHealth.IsDiskFailure(error))
+        else if (error is IOException failure && DirectoryHealth.IsDiskFailure(failure))
         {
-            health.Fail(round.Count == 1 ? $"{round[0].Replica.Partition}" : $"a sync of {round.Count} partitions", error);
+            health.Fail(round.Count == 1 ? $"{round[0].Replica.Partition}" : $"a sync of {round.Count} partitions", failure);
         }
 
         foreach (var (replica, sync) in round)
@@ -70,21 +71,21 @@ internal sealed class SegmentSyncs(Loop loop, DirectoryHealth health)
         }
     }
 
-    private static IOException? TryRun(List<SegmentSync> syncs)
+    private static Exception? TryRun(List<SegmentSync> syncs)
     {
         try
         {
             SegmentSync.RunAll(syncs);
             return null;
         }
-        catch (IOException e)
+        catch (Exception e) when (ContainedFailures.CanContain(e))
         {
             return e;
         }
     }
 
     // Runs on the replica's shard.
-    private static void End(Replica replica, SegmentSync sync, IOException? error)
+    private static void End(Replica replica, SegmentSync sync, Exception? error)
     {
         replica.Syncs.OnSegmentSyncEnded(error is null ? sync : null);
         if (error is ResourceExhaustedException)

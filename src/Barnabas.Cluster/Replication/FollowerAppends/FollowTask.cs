@@ -86,22 +86,22 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public void OnLeaderComplete(int leaderEpoch) => replica.Following.CompleteLeaderEpoch = leaderEpoch;
 
     /// <summary>
-    /// Whether the replica's position lags behind its log, because a sync or a checkpoint is running. A fetch would then return records
-    /// that the log already has, so it waits for <see cref="WhenStored"/>. Thread-safe.
+    /// Whether the replica's position lags behind its log, because a sync is running. A fetch would then return records that the log
+    /// already has, so it waits for <see cref="WhenStored"/>. Thread-safe.
     /// </summary>
-    public bool IsStoring =>
-        replica.Failure is null && (replica.View.LogEndOffset > replica.Syncs.PublishedEndOffset || !replica.Flushes.IsLogStartStored);
+    public bool IsStoring => replica.Failure is null && replica.View.LogEndOffset > replica.Syncs.PublishedEndOffset;
 
-    /// <summary>Runs an action on the shard when the replica has stored its log, or is offline. Thread-safe.</summary>
-    public void WhenStored(Action action) =>
-        replica.Shard.Loop.Post(
-            new ActionTask(() =>
-            {
-                replica.Touch();
-                replica.PublishStaged();
-                replica.Syncs.WhenStored(action);
-            })
-        );
+    /// <summary>
+    /// Whether the replica's position has an earlier log start offset than its log, because a checkpoint is due. Fetching continues
+    /// meanwhile, because that can take seconds. Thread-safe.
+    /// </summary>
+    public bool IsStoringLogStart => replica.Failure is null && !replica.Flushes.IsLogStartStored;
+
+    /// <summary>Runs an action on the shard when <see cref="IsStoring"/> has ended. Thread-safe.</summary>
+    public void WhenStored(Action action) => PostWait(() => replica.Syncs.WhenStored(action));
+
+    /// <summary>Runs an action on the shard when <see cref="IsStoringLogStart"/> has ended. Thread-safe.</summary>
+    public void WhenLogStartStored(Action action) => PostWait(() => replica.Flushes.WhenLogStartStored(action));
 
     /// <inheritdoc/>
     public override void Run()
@@ -134,9 +134,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         }
 
         Records = default;
-
-        // A checkpoint of the log start offset can take much longer than a sync.
-        if (Error != ErrorCode.None || !IsStoring || !replica.Flushes.IsLogStartStored)
+        if (Error != ErrorCode.None || !IsStoring)
         {
             done(this);
             return;
@@ -146,6 +144,17 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         (_timeout ??= new LoopTimer(replica.Shard.Loop, _endWait)).Set(MaxSyncWaitMs);
         replica.Syncs.WhenStored(_endWait);
     }
+
+    // The end of a turn starts the sync or the checkpoint if nothing else has, and publishes the position that the action will read.
+    private void PostWait(Action wait) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                replica.Touch();
+                replica.PublishStaged();
+                wait();
+            })
+        );
 
     private void EndWait()
     {

@@ -188,6 +188,9 @@ public sealed class ContainmentTests : IAsyncLifetime
     [PeerFact(Need.Unix)]
     public async Task Flushed_write_to_a_removed_partition_directory_is_not_acknowledged()
     {
+        await _node.Stop();
+        _node.Settings.Add("barnabas.log.journal=off");
+        await _node.Start();
         await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
         var configs = new Dictionary<string, string> { ["barnabas.flush.on.ack"] = "true" };
         await admin.Topics.CreateAsync(new NewTopic("flushed") { Configs = configs });
@@ -222,8 +225,6 @@ public sealed class ContainmentTests : IAsyncLifetime
     public async Task Topic_does_not_adopt_the_directory_of_another_topic()
     {
         // The flush of the rolled segments would change the fingerprint. It writes the producer snapshots and the leader epochs last.
-        _node.Set(2, "t", "barnabas.flush.on.ack", "true");
-        Assert.Equal(ErrorCode.None, Produce(0));
         Directory.CreateSymbolicLink(_node.At("data/T-0"), _node.At("data/t-0"));
         var lastSnapshot = Path.ChangeExtension(Directory.GetFiles(_node.At("data/t-0"), "*.log").Max(StringComparer.Ordinal), ".snapshot");
         Polling.Until(() => File.Exists(lastSnapshot) && File.Exists(_node.At("data/t-0/leader-epoch-checkpoint")));

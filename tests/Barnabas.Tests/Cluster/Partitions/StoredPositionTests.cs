@@ -53,15 +53,22 @@ public sealed class StoredPositionTests
     }
 
     [Fact]
-    public void Follower_sends_a_new_log_start_offset_only_after_its_checkpoint()
+    public void Follower_keeps_fetching_and_sends_a_new_log_start_offset_only_after_its_checkpoint()
     {
         using var fixture = new ReplicaFixture(Synced, isLeader: false, isr: [1, 2]);
         fixture.Replicate(epoch: 5, offset: 0, highWatermark: 1);
         fixture.HoldsDisk = true;
-        fixture.Replicate(epoch: 5, offset: 1, highWatermark: 1, leaderStart: 1);
+        var (isDone, isStored) = (false, false);
+        var task = new FollowTask(fixture.Replica, _ => isDone = true)
+        {
+            Requested = FollowerPosition.From(fixture.Replica),
+            LogStartOffset = 1,
+        };
+        fixture.Turn(task.Run, () => task.WhenLogStartStored(() => isStored = true));
         Assert.Equal((1L, 0L), (fixture.View.LogStartOffset, FollowerPosition.From(fixture.Replica).StartOffset));
+        Assert.Equal((true, false, false), (isDone, task.IsStoring, isStored));
         fixture.ReleaseDisk();
-        Assert.Equal(1, FollowerPosition.From(fixture.Replica).StartOffset);
+        Assert.Equal((1L, true), (FollowerPosition.From(fixture.Replica).StartOffset, isStored));
     }
 
     [Fact]
