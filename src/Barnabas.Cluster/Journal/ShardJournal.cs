@@ -89,14 +89,14 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     public bool TryAddToNextSync(Replica replica)
     {
         var bytes = replica.Log.JournalableBytes;
-        if (bytes > JournalPolicy.MaxBytes || journal.Settings.GetMode() == JournalMode.Off)
+        if (bytes is 0 or > JournalPolicy.MaxBytes || journal.Settings.GetMode() == JournalMode.Off)
         {
             return false;
         }
 
         // Producers with acks=0 do not wait for syncs, so only this limit keeps a slow disk from filling the memory.
         journal.Request(JournalKinds.Synced);
-        if (bytes == 0 || !TryUse() || !journal.TakesSyncedEntries || _syncingBytes + bytes > JournalWriter.FullFrameBytes)
+        if (!TryUse() || !journal.TakesSyncedEntries || _syncingBytes + bytes > JournalWriter.FullFrameBytes)
         {
             return false;
         }

@@ -7,12 +7,18 @@ namespace Barnabas.Cluster.Partitions;
 /// <summary>One shard's parts of an append. Owned by the shard from posting until acknowledgement, then reused by its creator.</summary>
 public sealed class AppendTask : LoopTask
 {
+    // Kafka's timeout limits only the wait for other replicas, so a client may send 0 if it expects none. The timeout is therefore extended
+    // in small steps, by five seconds at most, while the leader's own sync is running.
+    private const long ExtensionUs = 10_000;
+    private const int MaxExtensions = 500;
+
     private readonly AppendTimeout _timeout;
     private PartitionAppend? _first;
     private PartitionAppend? _last;
     private PartitionShard? _shard;
     private AppendGroup? _group;
-    private int _unacknowledged;
+    private int _unacknowledged,
+        _extensions;
     private bool _committed,
         _isAwaited;
     private long _timeoutUs;
@@ -41,6 +47,7 @@ public sealed class AppendTask : LoopTask
         _first = null;
         _last = null;
         _unacknowledged = 0;
+        _extensions = 0;
     }
 
     /// <summary>Adds a part whose replica belongs to this task's shard.</summary>
@@ -135,8 +142,27 @@ public sealed class AppendTask : LoopTask
         }
     }
 
+    private bool AwaitsOwnSync()
+    {
+        for (var part = _first; part is not null; part = part.NextInTask)
+        {
+            if (part is { Error: ErrorCode.None, Replica.Failure: null } && part.LastOffset >= part.Replica.Syncs.StoredEndOffset)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private void TimeOut()
     {
+        if (_extensions++ < MaxExtensions && AwaitsOwnSync())
+        {
+            _shard!.Loop.Timers.Set(_timeout, _shard.Loop.NowUs + ExtensionUs);
+            return;
+        }
+
         // The last Acknowledge call can hand the task back to its creator for reuse, so copy the count first and stop when it reaches zero.
         var remaining = _unacknowledged;
         for (var part = _first; remaining > 0; )

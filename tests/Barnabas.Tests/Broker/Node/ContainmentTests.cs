@@ -99,7 +99,7 @@ public sealed class ContainmentTests : IAsyncLifetime
         // The flush of an earlier segment may still be running.
         _disk.Before = (call, path) =>
             Throw(call == "write" && path.EndsWith(".log", StringComparison.Ordinal) ? path : "", new InvalidOperationException("bug"));
-        Assert.Equal(ErrorCode.KafkaStorageError, Produce(0));
+        Assert.Equal(ErrorCode.KafkaStorageError, Produce(0, ValueBytes));
         _disk.Before = null;
         await Polling.Until(() => FindLeader() == -1, () => Task.Delay(10));
         await AssertContained("t-0 is offline on broker 1", "InvalidOperationException: bug");

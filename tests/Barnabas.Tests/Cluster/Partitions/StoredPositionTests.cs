@@ -84,6 +84,19 @@ public sealed class StoredPositionTests
         Assert.Equal(ErrorCode.None, result);
     }
 
+    [Theory, InlineData(1, ErrorCode.None), InlineData(2, ErrorCode.RequestTimedOut)]
+    public void Timeout_of_zero_allows_for_the_leaders_sync_but_not_for_followers(int replicas, ErrorCode expected)
+    {
+        using var fixture = new ReplicaFixture(Synced, isr: [.. Enumerable.Range(1, replicas)]) { HoldsDisk = true };
+        var produced = fixture.Produce(timeoutMs: 0);
+        fixture.Turn(produced.Task.Run);
+        fixture.Advance(100);
+        Assert.Null(produced.Result);
+        fixture.ReleaseDisk();
+        fixture.Advance(100);
+        Assert.Equal(expected, produced.Result);
+    }
+
     [Fact]
     public void Append_with_acks_zero_waits_for_no_sync()
     {
