@@ -595,6 +595,18 @@ tests:
               description: "Action taken: moved. Left to do: check."
   - interval: 1m
     input_series:
+      - series: barnabas_condition{instance="node-0",kind="records_truncated",severity="warning",subject="/d",action="moved",remedy="read"}
+        values: 1+0x40
+    alert_rule_test:
+      - alertname: BarnabasFaultNeedsRepair
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: node-0, kind: records_truncated, subject: /d, action: moved, remedy: read }
+            exp_annotations:
+              summary: node-0 reports records_truncated for /d.
+              description: "Action taken: moved. Left to do: read."
+  - interval: 1m
+    input_series:
       - series: barnabas_last_condition_end_timestamp_seconds{namespace="a",cluster="bad",instance="node-0",kind="replica_damaged"}
         values: 0 0 90+0x38
       - series: barnabas_last_condition_end_timestamp_seconds{namespace="a",cluster="good",instance="node-0",kind="peer_lost"}

@@ -1,40 +1,41 @@
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Logging;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Directories;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Healing;
 
-/// <summary>Reports the committed records that a follower has to truncate, in the log and as a condition. Immutable.</summary>
-internal sealed class TruncationReports(int nodeId, OperatorLog log, ConditionHistory history)
+/// <summary>Describes the committed records that a follower has to truncate. Stateless.</summary>
+internal static class TruncationReports
 {
-    /// <summary>Reports a copy that is complete, or has to wait. Any thread may call it.</summary>
-    public void Report(KeptTail tail)
+    /// <summary>Returns the condition, which lasts until the operator deletes the directory.</summary>
+    public static Condition Describe(int nodeId, KeptTail tail)
     {
-        var cause = $"the leader of {tail.Partition} lacks the committed records from {tail.FirstOffset} to {tail.HighWatermark - 1}";
-        var (action, remedy) = tail.Error is null
-            ? (
-                $"broker {nodeId} copied them to {tail.Path}, and truncates its log",
-                "read them with 'barnabas log dump', produce those that you need again, and delete the copy"
-            )
-            : (
-                $"broker {nodeId} does not replicate the partition, because it cannot copy them to {tail.Path} ({tail.Error})",
-                "free disk space or correct that error"
-            );
-        log.Error("replicas", $"{cause}: {action}; {remedy}");
-        history.Record(
-            new(ConditionKind.RecordsTruncated, $"{tail.Partition}")
+        var records = $"the committed records from {tail.FirstOffset} to {tail.HighWatermark - 1}";
+        return new(ConditionKind.RecordsTruncated, tail.Path)
+        {
+            Topic = tail.Partition.Topic,
+            Partition = tail.Partition.Partition,
+            Severity = tail.Error is null ? ConditionSeverity.Warning : ConditionSeverity.Critical,
+            Cause = $"the leader of {tail.Partition} lacks {records}",
+            PastCause = $"the leader of {tail.Partition} lacked {records}",
+            Action = tail switch
             {
-                Topic = tail.Partition.Topic,
-                Partition = tail.Partition.Partition,
-                Severity = ConditionSeverity.Critical,
-                Cause = cause,
-                PastCause = cause,
-                Action = action,
-                Remedy = remedy,
-                FollowUp = remedy,
+                { Error: { } error } =>
+                    $"broker {nodeId} does not replicate the partition, because it cannot copy them to {tail.Path} ({error})",
+                { IsIncomplete: true } =>
+                    $"broker {nodeId} moved only some of them to {tail.Path}, because its segment had lost the others",
+                _ => $"broker {nodeId} moved them from its log to {tail.Path}",
             },
-            holdMs: tail.Error is null ? 0 : ConditionHistory.RetentionMs
-        );
+            Remedy = tail.Error is null
+                ? "read them with 'barnabas log dump', produce those that you need again, and delete the directory"
+                : "free disk space or correct that error",
+        };
+    }
+
+    /// <summary>Returns the message for the log.</summary>
+    public static string Format(int nodeId, KeptTail tail)
+    {
+        var condition = Describe(nodeId, tail);
+        return $"{condition.Cause}: {condition.Action}; {condition.Remedy}";
     }
 }

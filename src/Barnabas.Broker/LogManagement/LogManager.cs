@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Healing;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Platform.Disk;
@@ -55,9 +56,6 @@ internal sealed record LogManagerDependencies(
 
     /// <summary>The ID of the registration that this one has replaced, or null.</summary>
     public required Uuid? PreviousIncarnationId { get; init; }
-
-    /// <summary>Receives the committed records that a follower must truncate. Called on any thread.</summary>
-    public required Action<KeptTail> TailKept { get; init; }
 }
 
 /// <summary>
@@ -206,6 +204,9 @@ internal sealed class LogManager : IMetadataSubscriber
         );
     }
 
+    /// <summary>Returns the committed records that followers have truncated, or have to. Any thread may call it.</summary>
+    public IEnumerable<KeptTail> ListKeptTails() => Directories.All.SelectMany(directory => directory.Shards[0].Tails!.Current);
+
     /// <summary>Returns an error if no online directory has space for a new partition. Any thread may call it.</summary>
     public ApiError CheckFreeSpace() =>
         Directories.All.All(d => !d.IsOnline || d.Health.FreeSpace.IsFull)
@@ -223,10 +224,8 @@ internal sealed class LogManager : IMetadataSubscriber
         health.ResourceExhausted = OnResourceExhausted;
         ILoopHost[] hosts = [.. _dependencies.Threads.Io.Select(host => new SlowDiskLoopHost(health.SlowDisk, host, disk))];
         var shards = new ShardSet(hosts, _dependencies.Clock, health, ordinal);
-        var tails = new TailStore(files, _dependencies.TailKept);
         for (var i = 0; i < ShardSet.Count; i++)
         {
-            shards[i].Tails = tails;
             shards[i].MaxLagMs = _dependencies.Config.Broker.Logs.MaxReplicaLagTimeMs;
             shards[i].IsEligibleForIsr = (brokerId, brokerEpoch) => _dependencies.Metadata.Image.IsActive(brokerId, brokerEpoch);
         }
@@ -252,6 +251,14 @@ internal sealed class LogManager : IMetadataSubscriber
             _dependencies.Clock,
             maxTasksPerTurn: 1
         );
+        var tails = new TailStore(directory.Files.Tails, loop, directory.Health, tail =>
+            _dependencies.Log.Error("replicas", TruncationReports.Format(config.Broker.NodeId, tail))
+        );
+        for (var i = 0; i < ShardSet.Count; i++)
+        {
+            directory.Shards[i].Tails = tails;
+        }
+
         return new DirectoryMaintenance(
             directory,
             Replicas,

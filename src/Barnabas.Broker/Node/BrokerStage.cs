@@ -68,7 +68,11 @@ internal sealed class BrokerStage
         _metadata = metadata;
         _failures = network.Failures;
         _reports = metadata.CreateDirectoryReports();
-        Conditions = new ConditionHistory(config.NodeId, clock, list => Array.ForEach(_features!, each => each.ListConditions(list)));
+        Conditions = new ConditionHistory(config.NodeId, clock, list =>
+        {
+            Array.ForEach(_features!, each => each.ListConditions(list));
+            list.AddRange(Logs!.ListKeptTails().Select(tail => TruncationReports.Describe(config.NodeId, tail)));
+        });
         Logs = new LogManager(
             new LogManagerDependencies(
                 metadata.Directories,
@@ -88,7 +92,6 @@ internal sealed class BrokerStage
             {
                 IncarnationId = metadata.Driver.Dependencies.Node.Controller.IncarnationId,
                 PreviousIncarnationId = metadata.Registration.PreviousIncarnationId,
-                TailKept = new TruncationReports(config.NodeId, dependencies.Log, Conditions).Report,
             }
         );
 

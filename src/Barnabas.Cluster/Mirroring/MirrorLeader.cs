@@ -146,6 +146,9 @@ public sealed class MirrorLeader : ReplicaExtension
             && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > truncationOffset || Settings?.State == MirrorState.Truncating);
     }
 
+    /// <summary>A failback or a demotion sets this state only after it has saved the records that the source lacks.</summary>
+    public override bool ExpectsTruncation() => Settings?.State == MirrorState.Truncating;
+
     /// <summary>A mirror topic has the gaps of its source before they are committed, but only up to its promoted end.</summary>
     public override bool AllowsUncommittedGap(long offset) =>
         Settings is { } settings && (settings.IsReadOnly || offset < settings.GetPromotedEnd(Index));

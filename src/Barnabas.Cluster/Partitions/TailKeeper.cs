@@ -1,114 +1,74 @@
-using Barnabas.Base;
-using Barnabas.Base.Loops;
+using System.Buffers.Binary;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Cluster.Partitions;
 
-/// <summary>The records that a follower must truncate, although some of them were committed.</summary>
-/// <param name="Partition">The partition.</param>
-/// <param name="FirstOffset">The first offset at which the leader's log differs.</param>
-/// <param name="HighWatermark">The follower's high watermark.</param>
-/// <param name="Path">The directory of the copy.</param>
-/// <param name="Error">Why the copy, and so the truncation, has to wait, or null once the copy is durable.</param>
-public sealed record KeptTail(TopicPartition Partition, long FirstOffset, long HighWatermark, string Path, string? Error);
-
-/// <summary>Where the followers of a log directory keep such records.</summary>
-/// <param name="Files">The log directory.</param>
-/// <param name="Report">Reports a copy. Called on any thread.</param>
-public sealed record TailStore(LogDirectory Files, Action<KeptTail> Report);
-
 /// <summary>
-/// Copies a follower's records aside before it truncates below its high watermark. The leader then lacks committed records, and this log
-/// may have their last copy. Owned by the partition's shard; the copy runs on the directory's maintenance thread.
+/// Copies a follower's records aside before it truncates below its high watermark, because this log may have their last copy. If they do
+/// not fit the disk twice, copies and truncations alternate from the log's end. Owned by the partition's shard.
 /// </summary>
 internal sealed class TailKeeper(Replica replica, TailStore store)
 {
     private const long RetryMs = 5000;
 
-    private (LogGeneration Generation, long FirstOffset, long EndOffset)? _kept;
-    private bool _isCopying;
+    private (TailCopy Copy, LogGeneration Generation, long EndOffset)? _kept;
+    private KeptTail? _doubtful;
+    private long _nextCopyUs = long.MinValue;
 
-    /// <summary>Returns whether the records from an offset on have a durable copy. If not, starts one; the caller retries.</summary>
-    public bool TryKeep(long offset)
+    /// <summary>
+    /// Returns the lowest offset, not below <paramref name="offset"/>, from which all records have a durable copy. Without such a copy,
+    /// starts one and returns null; the caller retries. Blocks.
+    /// </summary>
+    /// <param name="offset">The first offset to keep.</param>
+    /// <param name="isDoubtful">Whether the leader's cleaner may have removed the records. See <see cref="OnFetched"/>.</param>
+    public long? Keep(long offset, bool isDoubtful)
     {
-        var view = replica.View;
-        if (_isCopying)
-        {
-            return false;
-        }
-
+        var (view, loop) = (replica.View, replica.Shard.Loop);
         if (
-            _kept is var (generation, firstOffset, endOffset)
+            _kept is var (kept, generation, endOffset)
             && generation == view.Generation
-            && firstOffset <= offset
             && endOffset == view.LogEndOffset
+            && kept.IsIntact()
         )
         {
-            return true;
+            return Math.Max(offset, kept.FirstOffset);
         }
 
-        // The same records get the same name, so a copy that a restart has interrupted is completed instead of repeated.
-        var history = replica.TopicId.Low ^ ((ulong)view.Epochs.GetEpochAt(view.LogEndOffset - 1) << 40) ^ (ulong)view.LogEndOffset;
-        var copy = store.Files.BeginTailCopy(replica.Partition, new Uuid((ulong)offset, history), view, offset);
-        (_kept, _isCopying) = ((view.Generation, offset, view.LogEndOffset), true);
-        Continue(copy, new KeptTail(replica.Partition, offset, view.HighWatermark, copy.Path, Error: null));
-        return false;
+        _kept = null;
+        if (loop.NowUs >= _nextCopyUs && replica.Shard.Health.FreeSpace.IsMeasured)
+        {
+            // A leader's log only grows within its epoch, so the truncations of one epoch remove consecutive records.
+            var history = (uint)replica.TopicId.Low ^ (uint)replica.State.LeaderEpoch;
+            var copy = new TailCopy(store.Directories, replica.Partition, history, view, offset);
+            _nextCopyUs = long.MaxValue;
+            store.Start(replica, copy, isDoubtful, () =>
+            {
+                _kept = copy.IsComplete ? (copy, view.Generation, view.LogEndOffset) : null;
+                _nextCopyUs = copy.IsComplete ? long.MinValue : loop.DueIn(RetryMs);
+                _doubtful =
+                    !isDoubtful ? null
+                    : _doubtful?.Path == copy.Tail.Path ? _doubtful
+                    : copy.Tail;
+            });
+        }
+
+        return null;
     }
 
-    private void Continue(TailCopy copy, KeptTail tail)
+    /// <summary>
+    /// Resolves a doubt with the leader's first batches after the truncation. A leader with a different history has other records at the
+    /// truncated offsets, whereas its cleaner leaves a gap.
+    /// </summary>
+    public void OnFetched(BytePiece batches)
     {
-        if (replica.HasEnded || copy.IsComplete)
+        if (_doubtful is { } tail && batches.Length > 0)
         {
-            copy.Dispose();
-            (_kept, _isCopying) = (copy.IsComplete ? _kept : null, false);
-            return;
-        }
-
-        replica.Shard.Maintenance.Post(() =>
-        {
-            var error = Step(copy);
-            if (copy.IsComplete || (error is not null && tail.Error is null))
-            {
-                tail = tail with { Error = error };
-                store.Report(tail);
-            }
-
-            replica.Shard.Loop.Post(
-                new ActionTask(() => new LoopTimer(replica.Shard.Loop, () => Continue(copy, tail)).Set(error is null ? 0 : RetryMs))
-            );
-        });
-    }
-
-    // Runs on the maintenance thread. Returns the error, or null.
-    private string? Step(TailCopy copy)
-    {
-        var health = replica.Shard.Health;
-        if (health.Failure is not null || !health.FreeSpace.IsAvailable)
-        {
-            return health.Failure?.Message ?? "the free disk space is below the reserve";
-        }
-
-        try
-        {
-            health.FreeSpace.RecordWrite(copy.Step());
-            return null;
-        }
-        catch (IOException e)
-        {
-            if (e is ResourceExhaustedException exhausted)
-            {
-                health.OnResourceExhausted(exhausted);
-            }
-            else if (DirectoryHealth.IsDiskFailure(e))
-            {
-                health.Fail($"copying records of {replica.Partition}", e);
-            }
-
-            return e.Message;
+            _doubtful = null;
+            var baseOffset = BinaryPrimitives.ReadInt64BigEndian(batches.Span);
+            store.Resolve(tail.Path, isLost: baseOffset < tail.HighWatermark);
         }
     }
 }

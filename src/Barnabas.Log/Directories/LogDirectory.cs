@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Log.Copying;
 using Barnabas.Log.Journal;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
@@ -72,6 +71,7 @@ public sealed class LogDirectory : IDisposable
         Futures = found.Futures;
         PendingDeletions = found.PendingDeletions;
         _strays = found.Strays;
+        Tails = new TailDirectories(disk, path, _strays);
         IgnoresCase = disk.FileExists(GetPath(MetaProperties.FileName.ToUpperInvariant()));
         var cleanEpoch = CleanShutdownFile.Read(disk, path);
         WasClean = cleanEpoch is not null;
@@ -299,9 +299,8 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Lists the logs in this directory whose replicas have confirmed only synced records.</summary>
     public SyncedLogsFile SyncedLogs { get; }
 
-    /// <summary>Prepares a copy of a log's records from an offset on, in a stray directory that is never restored.</summary>
-    public TailCopy BeginTailCopy(TopicPartition partition, Uuid unique, LogView view, long offset) =>
-        new(_disk, GetPath(DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.StraySuffix)), view, offset);
+    /// <summary>The directories that keep the committed records which followers have truncated.</summary>
+    public TailDirectories Tails { get; }
 
     /// <summary>Creates and deletes the files of the shared journal.</summary>
     public JournalDirectory Journal { get; }

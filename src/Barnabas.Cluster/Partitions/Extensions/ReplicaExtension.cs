@@ -55,6 +55,9 @@ public abstract class ReplicaExtension
     /// <summary>Returns whether a follower must discard its whole log instead of truncating it to this offset.</summary>
     public virtual bool MustDiscardLog(long truncationOffset) => false;
 
+    /// <summary>Returns whether the leader removes committed records on purpose, so that a follower keeps no copy of them.</summary>
+    public virtual bool ExpectsTruncation() => false;
+
     /// <summary>Returns whether the leader's log may have a gap at this offset before the records after it are committed.</summary>
     public virtual bool AllowsUncommittedGap(long offset) => false;
 

@@ -126,6 +126,8 @@ public readonly struct ReplicaExtensions
 
     internal bool MustDiscardLog(long truncationOffset) => Array.Exists(_all, extension => extension.MustDiscardLog(truncationOffset));
 
+    internal bool ExpectsTruncation() => Array.Exists(_all, extension => extension.ExpectsTruncation());
+
     internal bool AllowsUncommittedGap(long offset) => Array.Exists(_all, extension => extension.AllowsUncommittedGap(offset));
 
     internal void OnFailed(ErrorCode error)

@@ -43,6 +43,8 @@ internal sealed class FollowerAppender(Replica replica)
     /// <summary>Whether a copy of the leader's log would restore records, and lose none. Any thread may read it.</summary>
     public bool NeedsNewCopy => LeaderHasMissing && CompleteLeaderEpoch == replica.State.LeaderEpoch;
 
+    private bool MayBeCompacted => replica.View.FirstDirtyOffset > 0 || replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
+
     /// <summary>Resets the state at the start of a leader epoch.</summary>
     public void StartEpoch()
     {
@@ -92,6 +94,7 @@ internal sealed class FollowerAppender(Replica replica)
 
         if (error == ErrorCode.None)
         {
+            _tail?.OnFetched(response.Batches);
             HighWatermark = Math.Max(HighWatermark, response.HighWatermark);
             LogStartOffset = Math.Max(LogStartOffset, response.LogStartOffset);
             replica.Touch();
@@ -115,9 +118,15 @@ internal sealed class FollowerAppender(Replica replica)
         var view = replica.View;
         var localEnd = view.Epochs.GetEndOffset(diverging.Epoch, view.LogEndOffset).StartOffset;
         var end = localEnd < 0 ? diverging.StartOffset : Math.Min(localEnd, diverging.StartOffset);
-        if (!MayTruncateTo(end, response))
+        if (KeepCommitted(end, diverging, response) is not { } keptFrom)
         {
             return ErrorCode.ReplicaNotAvailable;
+        }
+
+        // This frees the space for the next copy, and the next fetch diverges again.
+        if (keptFrom > end)
+        {
+            return Change(response, log => log.TruncateTo(keptFrom));
         }
 
         // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
@@ -206,7 +215,6 @@ internal sealed class FollowerAppender(Replica replica)
     private long? FindUnverifiableOffset(in LeaderResponse response)
     {
         var view = replica.View;
-        var config = replica.State.Config;
         var committed = Math.Max(view.HighWatermark, view.FirstDirtyOffset);
         if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset || response.LeaderEpoch == _verifiedEpoch)
         {
@@ -214,23 +222,35 @@ internal sealed class FollowerAppender(Replica replica)
         }
 
         var hasGap = replica.Log.HasGapBeforeNewEpoch(response.Batches, response.LastEpoch);
-        var mayBeCompacted = hasGap || view.FirstDirtyOffset > 0 || config.Cleanup.HasFlag(CleanupPolicy.Compact);
 
         // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
         var lacksCommitted =
             response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
-        return mayBeCompacted && lacksCommitted && !response.IsLeaderIncomplete ? committed : null;
+        return (hasGap || MayBeCompacted) && lacksCommitted && !response.IsLeaderIncomplete ? committed : null;
     }
 
-    // Committed records are copied first, unless they are deleted, or follow a hole and are fetched again. Change rejects a stale response.
-    private bool MayTruncateTo(long offset, in LeaderResponse response)
+    // Returns the offset to which the log may be truncated now, or null. Committed records are copied first, unless they are deleted, or
+    // follow a hole and are fetched again. Change rejects a stale response.
+    private long? KeepCommitted(long end, EpochEntry diverging, in LeaderResponse response)
     {
         replica.PublishStaged();
-        return Math.Max(offset, Math.Max(response.LogStartOffset, replica.View.LocalLogStartOffset)) >= replica.View.HighWatermark
+        var view = replica.View;
+        var first = Math.Max(end, Math.Max(response.LogStartOffset, view.LocalLogStartOffset));
+        if (
+            first >= view.HighWatermark
             || replica.HasHole
+            || replica.Extensions.ExpectsTruncation()
             || Validate(response) != ErrorCode.None
             || replica.Shard.Tails is not { } store
-            || (_tail ??= new TailKeeper(replica, store)).TryKeep(offset);
+        )
+        {
+            return end;
+        }
+
+        // Kafka's cleaner can remove a whole epoch, which a copy of that log then lacks. Its next epoch begins after all committed records.
+        var isDoubtful = MayBeCompacted && diverging.StartOffset >= view.HighWatermark && !response.IsLeaderIncomplete;
+        var keptFrom = (_tail ??= new TailKeeper(replica, store)).Keep(first, isDoubtful);
+        return keptFrom == first ? end : keptFrom;
     }
 
     private ErrorCode RestartAt(in LeaderResponse response, long offset) =>
