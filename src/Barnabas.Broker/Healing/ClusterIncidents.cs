@@ -28,6 +28,7 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
             where before is not null && after is not null
             from index in Enumerable.Range(0, Math.Min(before.Partitions.Length, after.Partitions.Length))
             where IsUnclean(before.Partitions[index], after.Partitions[index])
+            orderby after.Partitions[index].IsLeaderSynced
             select DescribeElection(after, index);
         foreach (var election in elections.Take(ConditionHistory.MaxPerKind))
         {
@@ -57,18 +58,22 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
     {
         var (name, partition) = ($"{topic.Name}-{index}", topic.Partitions[index]);
         var cause = partition.IsReelected ? $"all replicas of {name} had crashed" : $"{name} had no available in-sync replica";
+        var (risk, followUp) = partition switch
+        {
+            { IsLeaderSynced: true } => ("had synced all committed records", "nothing, unless producers use acks=0 or acks=1"),
+            { IsReelected: true } => ("may lack records that were not flushed", "if hosts lost power, check for lost records"),
+            _ => ("may lack acknowledged records", "check for lost records"),
+        };
         return new(ConditionKind.UncleanElection, name)
         {
             Topic = topic.Name,
             Partition = index,
-            Severity = ConditionSeverity.Critical,
+            Severity = partition.IsLeaderSynced ? ConditionSeverity.Warning : ConditionSeverity.Critical,
             Cause = cause,
             PastCause = cause,
-            Action =
-                $"the controller elected broker {partition.Leader}, which may lack "
-                + (partition.IsReelected ? "records that were not flushed" : "acknowledged records"),
+            Action = $"the controller elected broker {partition.Leader}, which {risk}",
             Remedy = "",
-            FollowUp = partition.IsReelected ? "if hosts lost power, check for lost records" : "check for lost records",
+            FollowUp = followUp,
         };
     }
 

@@ -56,6 +56,9 @@ internal sealed record LogManagerDependencies(
 
     /// <summary>The ID of the registration that this one has replaced, or null.</summary>
     public required Uuid? PreviousIncarnationId { get; init; }
+
+    /// <summary>The disk failures that preceded the registration, which take their directories offline.</summary>
+    public required IReadOnlyDictionary<LogDirectory, IOException> EarlierFailures { get; init; }
 }
 
 /// <summary>

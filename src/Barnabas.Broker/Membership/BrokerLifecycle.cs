@@ -81,17 +81,28 @@ public sealed class BrokerLifecycle(
 
     /// <summary>
     /// Registers the broker as fenced. While the previous incarnation's session is still active, or the controller cannot write its
-    /// log, retries for <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop.
+    /// log, retries for <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop, and so does
+    /// <paramref name="postponed"/>, once, if the previous incarnation is in the way.
     /// </summary>
-    public void Register(BrokerRegistrationRequest request, long remainingMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
-        controller.Send<BrokerRegistrationResponse>(request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
+    public void Register(
+        BrokerRegistrationRequest request,
+        long remainingMs,
+        Action<ErrorCode, BrokerRegistrationResponse?> done,
+        Action? postponed = null
+    ) => controller.Send<BrokerRegistrationResponse>(request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
         {
             var rejection = response?.ErrorCode ?? ErrorCode.None;
             if ((rejection == ErrorCode.DuplicateBrokerRegistration || (rejection.IsRetriable() && !_isSingleNode)) && remainingMs > 0)
             {
+                if (rejection == ErrorCode.DuplicateBrokerRegistration)
+                {
+                    postponed?.Invoke();
+                    postponed = null;
+                }
+
                 // The controller in this process waits for one session at most, which a restart would begin again.
                 var elapsedMs = rejection == ErrorCode.DuplicateBrokerRegistration && quorum.Node.Raft.IsLeader ? 0 : RegisterRetryMs;
-                new LoopTimer(quorum.Loop, () => Register(request, remainingMs - elapsedMs, done)).Set(RegisterRetryMs);
+                new LoopTimer(quorum.Loop, () => Register(request, remainingMs - elapsedMs, done, postponed)).Set(RegisterRetryMs);
                 return;
             }
 

@@ -141,8 +141,16 @@ internal sealed class NodeRegistration(
             request.Features.Add(new() { Name = TieredTopics.StoreFeature });
         }
 
-        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, response) =>
-            done(ToException(error) ?? ToRegistrationError(response!.ErrorCode))
+        lifecycle.Register(
+            request,
+            config.Quorum.RegistrationTimeoutMs,
+            (error, response) => done(ToException(error) ?? ToRegistrationError(response!.ErrorCode)),
+            () =>
+                log.Info(
+                    "metadata",
+                    $"waiting to register broker {config.NodeId} until the controller has ended the session of its previous process, "
+                        + "which can take broker.session.timeout.ms"
+                )
         );
     }
 

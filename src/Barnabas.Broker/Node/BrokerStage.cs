@@ -92,6 +92,7 @@ internal sealed class BrokerStage
             {
                 IncarnationId = metadata.Driver.Dependencies.Node.Controller.IncarnationId,
                 PreviousIncarnationId = metadata.Registration.PreviousIncarnationId,
+                EarlierFailures = metadata.DirectoryChecks.DiskFailures,
             }
         );
 

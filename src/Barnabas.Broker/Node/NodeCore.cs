@@ -201,6 +201,7 @@ internal sealed class NodeCore
                 checks.Validate,
                 metadata.RegisterController,
                 checks.ReportReplicasBeforeRegistration,
+                done => checks.HandOverSyncedLogs(metadata.Live, done),
                 metadata.RegisterBroker,
                 metadata.AwaitRegistration,
                 checks.ReportReplicas,

@@ -1,11 +1,13 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Node;
 
@@ -58,6 +60,9 @@ internal sealed class StartupDirectoryChecks
         }
     }
 
+    /// <summary>The directories whose disks have failed during <see cref="HandOverSyncedLogs"/>.</summary>
+    public IReadOnlyDictionary<LogDirectory, IOException> DiskFailures { get; private set; } = new Dictionary<LogDirectory, IOException>();
+
     /// <summary>
     /// Fails the node if its partitions contradict the metadata, and detects directories that were restored from a backup.
     /// </summary>
@@ -98,6 +103,13 @@ internal sealed class StartupDirectoryChecks
         }
 
         done();
+    }
+
+    /// <summary>Keeps the lists of synced logs valid across the registration.</summary>
+    public void HandOverSyncedLogs(LiveConfig config, Action done)
+    {
+        var (image, incarnationId) = (_driver.Publisher.Image, _driver.Dependencies.Node.Controller.IncarnationId);
+        RunInBackground(() => DiskFailures = SyncedLogsHandover.Run(_directories.Logs, config, image, incarnationId), done);
     }
 
     /// <summary>Reports the replicas whose directories were removed or restored, and retries until none of them can be elected.</summary>

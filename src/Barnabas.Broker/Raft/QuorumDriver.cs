@@ -258,6 +258,7 @@ public sealed class QuorumDriver
         OnWriteResult(Node.StateLog.Failure);
         Drain();
         _timers.Update();
+        _deadBrokers?.ProbeAwaited();
     }
 
     // Running out of resources rejects only this operation, and the next may succeed. Any other I/O error is fatal.

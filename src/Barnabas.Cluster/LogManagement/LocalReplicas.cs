@@ -138,6 +138,12 @@ public sealed class LocalReplicas
     /// </summary>
     public void AddSynced(ReplicaDirectory directory, PartitionLog log) => Post(() => _synced[directory.Health].Inherit(log));
 
+    /// <summary>Keeps logs listed as synced until they have replicas. Call from any thread, before <see cref="Start"/>.</summary>
+    public void AddCarried(ReplicaDirectory directory, ICarriedLogs logs) => Post(() => _synced[directory.Health].Carry(logs));
+
+    /// <summary>Writes a directory's list of synced logs again after its deletion. Call from any thread.</summary>
+    public void RewriteSynced(ReplicaDirectory directory) => Post(_synced[directory.Health].OnDeleted);
+
     /// <summary>Returns whether a replica has synced every record that it has confirmed. Use only on the owning loop.</summary>
     public bool IsSynced(Replica replica) => _synced[replica.Shard.Health].Contains(replica);
 

@@ -20,6 +20,10 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
     private readonly Dictionary<Uuid, Dictionary<Replica, Claim>> _topics = [];
     private readonly HashSet<PartitionLog> _inherited = [];
 
+    // The partitions of the carried logs that have no replica yet, by topic.
+    private Dictionary<Uuid, HashSet<int>> _awaitingRecovery = [];
+    private ICarriedLogs? _carried;
+
     // The topics that the file may list after a power failure.
     private HashSet<Uuid> _stored = [];
     private int _withdrawals;
@@ -31,6 +35,26 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
 
     /// <summary>Accepts a log that the previous incarnation has listed, and whose recovery has found no damage.</summary>
     public void Inherit(PartitionLog log) => _inherited.Add(log);
+
+    /// <summary>Keeps the logs that the file already lists for this incarnation in every new list, until they have replicas.</summary>
+    public void Carry(ICarriedLogs carried)
+    {
+        _carried = carried;
+        _awaitingRecovery = carried
+            .Logs.GroupBy(log => log.TopicId, log => log.Partition)
+            .ToDictionary(topic => topic.Key, topic => topic.ToHashSet());
+        _stored.UnionWith(_awaitingRecovery.Keys);
+    }
+
+    /// <summary>Handles the deletion of the file by a recovery.</summary>
+    public void OnDeleted()
+    {
+        // Without a replica, the directory's maintenance may not run yet. The first replica that is listed writes the file.
+        if (_topics.Count > 0)
+        {
+            OnChanged();
+        }
+    }
 
     /// <summary>
     /// Returns the configuration that a topic's replicas may use. If it does not sync, the topic first leaves the list, which blocks.
@@ -65,7 +89,8 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
             OnChanged();
         }
 
-        if (_topics.Remove(topicId, out var claims) && claims.Values.Any(claim => claim.IsProven))
+        var wasCarried = _awaitingRecovery.Remove(topicId);
+        if ((_topics.Remove(topicId, out var claims) && claims.Values.Any(claim => claim.IsProven)) || wasCarried)
         {
             OnWithdrawn();
         }
@@ -76,6 +101,14 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
     /// <summary>Handles a replica that was created, changed or removed. Its shard must already have the change in its queue.</summary>
     public void OnReplica(Replica replica, bool isPresent)
     {
+        var index = replica.Partition.Partition;
+        if (isPresent && _awaitingRecovery.GetValueOrDefault(replica.TopicId)?.Remove(index) == true && !_inherited.Contains(replica.Log))
+        {
+            // The replica may have another log than the listed one.
+            TryRun(() => _carried!.Withdraw(replica.TopicId, index));
+            OnWithdrawn();
+        }
+
         if (!isPresent)
         {
             if (Contains(replica))
@@ -95,7 +128,7 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
         else if (!Contains(replica) && MayEnter(replica))
         {
             var claim = Add(replica);
-            replica.Shard.Loop.Post(new ActionTask(() => AwaitSync(replica, claim, long.MaxValue)));
+            replica.Shard.Loop.Post(new ActionTask(() => AwaitSync(replica, claim)));
         }
     }
 
@@ -107,25 +140,14 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
         && replicas.Image.Brokers.Find(dependencies.NodeId)?.IncarnationId == dependencies.IncarnationId;
 
     // Runs on the shard. The replica may have confirmed its whole log before its topic began to sync.
-    private void AwaitSync(Replica replica, Claim claim, long endOffset)
-    {
-        if (replica.HasEnded || !replica.State.Config.SyncsRecords)
+    private void AwaitSync(Replica replica, Claim claim) =>
+        replica.Syncs.WhenPresentRecordsStored(() =>
         {
-            return;
-        }
-
-        if (replica.Failure is null)
-        {
-            endOffset = Math.Min(endOffset, replica.Log.LogEndOffset);
-            if (replica.Syncs.StoredEndOffset >= endOffset)
+            if (replica.State.Config.SyncsRecords)
             {
                 replicas.Post(() => Prove(replica, claim));
-                return;
             }
-        }
-
-        new LoopTimer(replica.Shard.Loop, () => AwaitSync(replica, claim, endOffset)).Set(WritePauseMs);
-    }
+        });
 
     private Claim? Find(Replica replica) => _topics.GetValueOrDefault(replica.TopicId)?.GetValueOrDefault(replica);
 
@@ -175,9 +197,14 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
 
         _isChanged = false;
         var withdrawals = _withdrawals;
+        var carried = _carried?.Logs;
         List<(Uuid TopicId, int Partition)> logs =
         [
             .. from topic in _topics from claim in topic.Value where claim.Value.IsProven select (topic.Key, claim.Key.Partition.Partition),
+            .. from topic in _awaitingRecovery
+            from index in topic.Value
+            where carried!.Contains((topic.Key, index))
+            select (topic.Key, index),
         ];
         RunInBackground(
             () => directory.Files.SyncedLogs.Prepare(dependencies.IncarnationId, logs),
@@ -191,9 +218,17 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
                 }
 
                 _stored.UnionWith(logs.Select(log => log.TopicId));
-                if (!TryRun(directory.Files.SyncedLogs.Install))
+                var isInstalled = false;
+                if (!TryRun(() => isInstalled = TryInstall(carried)))
                 {
                     Retry();
+                    return;
+                }
+
+                if (!isInstalled)
+                {
+                    _isChanged = true;
+                    Write();
                     return;
                 }
 
@@ -204,6 +239,17 @@ internal sealed class SyncedReplicas(LocalReplicas replicas, ReplicaDirectory di
                 });
             }
         );
+    }
+
+    private bool TryInstall(IReadOnlySet<(Uuid TopicId, int Partition)>? carried)
+    {
+        if (carried is not null)
+        {
+            return _carried!.TryInstall(carried);
+        }
+
+        directory.Files.SyncedLogs.Install();
+        return true;
     }
 
     private void RunInBackground(Action work, Action succeeded) =>

@@ -60,6 +60,9 @@ public sealed record PartitionImage
     /// <summary>Whether the leader is known to have the previous leader's log after all replicas crashed. Snapshots omit this.</summary>
     public bool IsReelected { get; private init; }
 
+    /// <summary>Whether the leader was elected after all replicas crashed, with all committed records. Snapshots omit this.</summary>
+    public bool IsLeaderSynced { get; private init; }
+
     /// <summary>
     /// Returns the log directory of a broker's replica, or <see cref="DirectoryIds.Unassigned"/> if the broker has no replica.
     /// </summary>
@@ -114,6 +117,7 @@ public sealed record PartitionImage
             LeaderEpoch = elects ? LeaderEpoch + 1 : LeaderEpoch,
             PartitionEpoch = PartitionEpoch + 1,
             IsReelected = elects && change.Leader != Leader ? LastKnownElr is [var last] && last == change.Leader : IsReelected,
+            IsLeaderSynced = elects && change.Leader != Leader ? change.IsLeaderSynced : IsLeaderSynced,
             IsRecovering = change.LeaderRecoveryState < 0 ? IsRecovering : change.LeaderRecoveryState == 1,
         };
     }

@@ -14,6 +14,7 @@ internal sealed class ReplicaSyncs(Replica replica)
     private const long DirectoryCheckUs = 1_000_000;
 
     private ShardWaiters _waiters;
+    private (long EndOffset, Action Action)? _prefixWaiter;
     private long _publishedEnd,
         _nextDirectoryCheckUs;
     private int _journalSyncs;
@@ -47,6 +48,20 @@ internal sealed class ReplicaSyncs(Replica replica)
     /// <summary>Runs an action as soon as all records are stored, or the replica is offline. That may be during this call.</summary>
     public void WhenStored(Action action) => _waiters.RunOrAdd(action, replica.Failure is not null || IsStored);
 
+    /// <summary>
+    /// Runs an action once the records that the log has now are stored, even if appends never pause. That may be during this call, but not
+    /// while the replica is offline. The action replaces that of an earlier call.
+    /// </summary>
+    public void WhenPresentRecordsStored(Action action)
+    {
+        // The log of a suspended replica belongs to another thread.
+        _prefixWaiter = (long.MaxValue, action);
+        if (replica.Failure is null)
+        {
+            WakePrefixWaiter();
+        }
+    }
+
     /// <summary>Cancels a call of <see cref="WhenStored"/>.</summary>
     public void StopWaiting(Action action) => _waiters.Remove(action);
 
@@ -75,6 +90,11 @@ internal sealed class ReplicaSyncs(Replica replica)
         if (!_waiters.IsEmpty && IsStored)
         {
             _waiters.WakeAll();
+        }
+
+        if (_prefixWaiter is not null && replica.Failure is null)
+        {
+            WakePrefixWaiter();
         }
     }
 
@@ -116,6 +136,17 @@ internal sealed class ReplicaSyncs(Replica replica)
         {
             Log.CompleteSync(sync);
             replica.Touch();
+        }
+    }
+
+    private void WakePrefixWaiter()
+    {
+        var (endOffset, action) = _prefixWaiter!.Value;
+        endOffset = Math.Min(endOffset, Log.LogEndOffset);
+        _prefixWaiter = StoredEndOffset < endOffset ? (endOffset, action) : null;
+        if (_prefixWaiter is null)
+        {
+            action();
         }
     }
 

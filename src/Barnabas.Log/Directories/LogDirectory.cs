@@ -309,7 +309,14 @@ public sealed class LogDirectory : IDisposable
     /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery
     /// point. For <paramref name="canRefetch"/>, see <see cref="LogOpenRequest.TruncatesAtHole"/>.
     /// </summary>
-    public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false, bool isReplicated = false) =>
+    public OpenedLog OpenLog(
+        PartitionDirectory found,
+        LogConfig config,
+        long nowMs,
+        bool canRefetch = false,
+        bool isReplicated = false,
+        Action? beforeRepair = null
+    ) =>
         OpenLog(
             found.Partition,
             found.Path,
@@ -318,7 +325,8 @@ public sealed class LogDirectory : IDisposable
             WasClean && found.Partition.Topic != MetadataTopic,
             canRefetch,
             isReplicated,
-            _arePartitionsSynced
+            _arePartitionsSynced,
+            beforeRepair
         );
 
     /// <summary>Returns the topic ID in a partition's directory, or null if there is none.</summary>
@@ -535,7 +543,8 @@ public sealed class LogDirectory : IDisposable
         bool isClean,
         bool canRefetch = false,
         bool isReplicated = false,
-        bool isSynced = false
+        bool isSynced = false,
+        Action? beforeRepair = null
     ) =>
         PartitionLog.Open(
             new LogOpenRequest
@@ -550,6 +559,7 @@ public sealed class LogDirectory : IDisposable
                 RemovesHoles = partition.Topic != MetadataTopic,
                 TruncatesAtHole = canRefetch,
                 IsReplicated = isReplicated,
+                BeforeRepair = beforeRepair,
                 RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
                 DurableEndOffset = DurableEnds.FindLoaded(partition),
                 LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,

@@ -7,17 +7,17 @@ namespace Barnabas.Log.Directories;
 
 /// <summary>
 /// The file that lists the logs of a directory that have synced everything that their replicas have confirmed. It names the incarnation
-/// of the broker that wrote it, so the next registration of that broker invalidates it, whichever program registers. Immutable; blocks,
-/// and throws <see cref="IOException"/>.
+/// of the broker that wrote it, so the next registration of that broker invalidates it, unless that process has first added its own.
+/// Immutable; blocks, and throws <see cref="IOException"/>.
 /// </summary>
 public sealed class SyncedLogsFile(IDisk disk, string directory)
 {
     /// <summary>The name of the file, which Kafka and earlier releases ignore.</summary>
     public const string FileName = "barnabas-synced";
 
-    // The header is a CRC-32C of the rest, a version and the incarnation ID. An entry is a topic ID and a partition.
-    private const int Version = 0,
-        HeaderBytes = 24,
+    // The header is a CRC-32C of the rest, a version and two incarnation IDs. An entry is a topic ID and a partition.
+    private const int Version = 1,
+        HeaderBytes = 40,
         EntryBytes = 20;
 
     private string FilePath => Path.Join(directory, FileName);
@@ -33,7 +33,7 @@ public sealed class SyncedLogsFile(IDisk disk, string directory)
             bytes.Length >= HeaderBytes
             && BinaryPrimitives.ReadUInt32BigEndian(bytes) == Crc32C.Compute(bytes[4..])
             && BinaryPrimitives.ReadInt32BigEndian(bytes[4..]) == Version
-            && Uuid.Read(bytes[8..]) == incarnationId
+            && (Uuid.Read(bytes[8..]) == incarnationId || Uuid.Read(bytes[24..]) == incarnationId)
         )
         {
             for (bytes = bytes[HeaderBytes..]; bytes.Length >= EntryBytes; bytes = bytes[EntryBytes..])
@@ -45,12 +45,16 @@ public sealed class SyncedLogsFile(IDisk disk, string directory)
         return logs;
     }
 
-    /// <summary>Writes and syncs a new list, which takes effect with <see cref="Install"/>.</summary>
-    public void Prepare(Uuid incarnationId, IReadOnlyList<(Uuid TopicId, int Partition)> logs)
+    /// <summary>
+    /// Writes and syncs a new list, which takes effect with <see cref="Install"/>. An incarnation that has not registered yet also names
+    /// the previous one.
+    /// </summary>
+    public void Prepare(Uuid incarnationId, IReadOnlyList<(Uuid TopicId, int Partition)> logs, Uuid? previousId = null)
     {
         var bytes = new byte[HeaderBytes + (logs.Count * EntryBytes)];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(4), Version);
         incarnationId.Write(bytes.AsSpan(8));
+        (previousId ?? incarnationId).Write(bytes.AsSpan(24));
         for (var i = 0; i < logs.Count; i++)
         {
             var entry = bytes.AsSpan(HeaderBytes + (i * EntryBytes));

@@ -96,6 +96,11 @@ internal sealed class LogLoader(LogOpenRequest request)
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? FindEarliestOffset() : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
+            if (logStart > 0)
+            {
+                request.BeforeRepair?.Invoke();
+            }
+
             if (request.IsReplicated && logStart > 0)
             {
                 Truncation.ClearEpochs(_disk, _directory);
@@ -429,6 +434,11 @@ internal sealed class LogLoader(LogOpenRequest request)
             () => !isShortened && HasValidBatchAfter(baseOffsets, index),
             TruncatesAtHole || (SyncsRecords && !request.IsClean) ? DurableEnd : long.MaxValue
         );
+        if (isShortened || segment.CorruptRanges is not null)
+        {
+            request.BeforeRepair?.Invoke();
+        }
+
         if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
             return ScanSegment(baseOffsets, index, RemoveHoles(segment, holes, NextBase(baseOffsets, index)), modifiedMs);
@@ -476,6 +486,11 @@ internal sealed class LogLoader(LogOpenRequest request)
                 TruncatesAtHole && !isCorruptEnd
                     ? null
                     : UnflushedTail.Save(_disk, _directory, segment.BaseOffset, (int)scan.ValidBytes, request.NowMs);
+        }
+
+        if (_holeOffset is not null || index < baseOffsets.Count - 1)
+        {
+            request.BeforeRepair?.Invoke();
         }
 
         // The torn tail is the only evidence that the log ends here, so later segments are deleted before the tail is truncated.
@@ -551,6 +566,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var isRecorded = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
         if (RemovesHoles && !isRecorded && IsEndMissing(nextBase))
         {
+            request.BeforeRepair?.Invoke();
             _lost.Add(new LostRecords(_logEnd, nextBase));
         }
     }

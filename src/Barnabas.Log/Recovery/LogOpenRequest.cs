@@ -49,6 +49,12 @@ public sealed record LogOpenRequest
     /// <summary>Whether the partition has other replicas, which can show whether an unexplained offset gap is a loss.</summary>
     public bool IsReplicated { get; init; }
 
+    /// <summary>
+    /// Called before the recovery changes the files of a log that may have lost records, after which the loss may no longer show. It is not
+    /// called for a mere torn tail, or for a loss that only a checkpoint shows. It may throw <see cref="IOException"/>.
+    /// </summary>
+    public Action? BeforeRepair { get; init; }
+
     /// <summary>The checkpointed log start offset, or 0. A new log starts at this offset.</summary>
     public long LogStartOffset { get; init; }
 

@@ -99,8 +99,10 @@ internal static class ConditionDiagnosis
     {
         foreach (var kind in conditions.GroupBy(each => (ConditionKind)each.Kind))
         {
-            // The many partitions of internal topics must not hide those of applications.
-            var all = kind.OrderBy(each => each.Topic.StartsWith("__", StringComparison.Ordinal)).ToList();
+            // The many partitions of internal topics must not hide those of applications, nor a lossless election any other.
+            var all = kind.OrderBy(each => kind.Key == ConditionKind.UncleanElection && each.Severity == (sbyte)ConditionSeverity.Warning)
+                .ThenBy(each => each.Topic.StartsWith("__", StringComparison.Ordinal))
+                .ToList();
             var isLimited = reports.Any(report => report.LimitedKinds.Contains(kind.Key)) || kind.Key == ConditionKind.UncleanElection;
             var more = all.Count > MaxShown ? $", and {(isLimited ? "at least " : "")}{all.Count - MaxShown} more like it" : "";
             foreach (var (index, condition) in all.Take(MaxShown).Index())

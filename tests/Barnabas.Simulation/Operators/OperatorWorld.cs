@@ -60,12 +60,14 @@ internal sealed class OperatorWorld
     /// <param name="hasClusterId">Whether to set CLUSTER_ID on every node.</param>
     /// <param name="hasTwoDirectories">Whether to keep metadata and partitions in separate directories.</param>
     /// <param name="takesSnapshots">Whether to take a snapshot, and delete the log before it, every few records.</param>
+    /// <param name="moreBrokers">The number of additional brokers without the controller role, which have the highest IDs.</param>
     public OperatorWorld(
         ulong seed,
         ClusterLayout layout,
         bool hasClusterId = true,
         bool hasTwoDirectories = false,
-        bool takesSnapshots = false
+        bool takesSnapshots = false,
+        int moreBrokers = 0
     )
     {
         (Layout, TakesSnapshots) = (layout, takesSnapshots);
@@ -75,7 +77,7 @@ internal sealed class OperatorWorld
         Hosts =
         [
             .. Enumerable
-                .Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3)
+                .Range(1, (layout == ClusterLayout.ThreeControllers ? 5 : 3) + moreBrokers)
                 .Select(id => new OperatedHost(this, id, CreateSettings(id, directories), directories)
                 {
                     ClusterId = hasClusterId ? ClusterId : null,
@@ -358,7 +360,8 @@ internal sealed class OperatorWorld
     private Dictionary<string, string> CreateSettings(int id, string[] directories)
     {
         var isCombined = Layout is ClusterLayout.StaticQuorum or ClusterLayout.DynamicQuorum;
-        var (isBroker, isController) = (isCombined || id < 3, isCombined || id >= 3);
+        var isAdditional = id > (Layout == ClusterLayout.ThreeControllers ? 5 : 3);
+        var (isBroker, isController) = (isCombined || id < 3 || isAdditional, (isCombined || id >= 3) && !isAdditional);
         int[] controllers =
             isCombined ? [1, 2, 3]
             : Layout == ClusterLayout.OneController ? [3]
@@ -376,7 +379,7 @@ internal sealed class OperatorWorld
         return new()
         {
             ["process.roles"] =
-                isCombined ? "broker,controller"
+                isBroker && isController ? "broker,controller"
                 : isBroker ? "broker"
                 : "controller",
             ["node.id"] = $"{id}",

@@ -71,6 +71,95 @@ public sealed class SyncedBlackoutTests
         AssertLeadersHaveAllRecords(world);
     }
 
+    [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    public void Broker_that_was_stopped_earlier_does_not_split_the_fencing(int absentId)
+    {
+        var world = Start(new OperatorWorld((ulong)absentId, ClusterLayout.StaticQuorum, moreBrokers: 1), replicas: 3);
+        world.Hosts[3].Stop(isClean: true);
+        CutPower(world.Hosts[..3]);
+        Open(world, [.. world.Hosts.Where(host => host.Id != absentId)]);
+        AssertLeadersHaveAllRecords(world);
+    }
+
+    [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    public void Last_leader_returns_with_a_replica_that_was_stopped_earlier(int seed)
+    {
+        var world = Start(seed, ClusterLayout.StaticQuorum, ("min.insync.replicas", "1"));
+        world.Hosts[2].Stop(isClean: true);
+        Write(world);
+        CutPower(world.Hosts[..2]);
+
+        // The absent host does not even refuse connections.
+        Array.ForEach([world.Hosts[0], world.Hosts[2]], host => world.Network.BlockCalls(host.Address, world.Hosts[1].Address));
+        Open(world, world.Hosts[0], world.Hosts[2]);
+        world.RunFor(WaitMs);
+        Assert.Equal([1], world.ListOffline()[0].Partitions);
+    }
+
+    [Theory, InlineData(1), InlineData(2), InlineData(4)]
+    public void Brokers_that_are_killed_together_return_under_a_surviving_controller(int absentId)
+    {
+        var world = Start(new OperatorWorld((ulong)absentId, ClusterLayout.OneController, moreBrokers: 1));
+        world.RunFor(3000);
+        CutPower(world.Brokers);
+        world.RunFor(2000);
+        Assert.All(world.Controllers[0].Node!.Image.Topics.Find("orders")!.Partitions, partition =>
+            Assert.Equal((partition.Replicas[0], 3), (Assert.Single(partition.LastKnownElr), partition.LastComplete.Length))
+        );
+        Open(world, [.. world.Brokers.Where(host => host.Id != absentId)]);
+        AssertLeadersHaveAllRecords(world);
+    }
+
+    [Fact]
+    public void Failover_after_one_kill_does_not_wait_for_a_heartbeat()
+    {
+        var world = Start(
+            new OperatorWorld(1, ClusterLayout.OneController, moreBrokers: 1),
+            replicas: 3,
+            ("broker.heartbeat.interval.ms", "20000"),
+            ("broker.session.timeout.ms", "60000")
+        );
+        world.RunFor(3000);
+        CutPower(world.Brokers[0]);
+        world.RunFor(200);
+        Assert.Equal(2, world.Controllers[0].Node!.Image.Topics.Find("orders")!.Partitions[0].Leader);
+    }
+
+    [Theory, InlineData("off"), InlineData("on")]
+    [Trait("Category", "Slow")]
+    public void Replica_qualifies_after_a_crash_at_any_step_of_its_recovery(string background)
+    {
+        for (var step = 0; CrashDuringRecovery(background, hasHole: false, step) is { } world; step += 3)
+        {
+            AssertLeadersHaveAllRecords(world);
+        }
+    }
+
+    [Theory, InlineData("off"), InlineData("on")]
+    [Trait("Category", "Slow")]
+    public void Replica_with_a_hole_does_not_qualify_after_a_crash_at_any_step_of_its_recovery(string background)
+    {
+        for (var step = 0; CrashDuringRecovery(background, hasHole: true, step) is { } world; step++)
+        {
+            world.RunFor(4000);
+            Assert.Equal([0], world.ListOffline()[0].Partitions);
+        }
+    }
+
+    [Theory, InlineData("true", "had synced all committed records"), InlineData("false", "may lack records that were not flushed")]
+    public void Report_of_the_election_says_whether_records_can_be_lost(string flushes, string risk)
+    {
+        var world = Start(1, ClusterLayout.StaticQuorum, (FlushKey, flushes));
+        CutPower(world.Hosts);
+        world.StartAll();
+        var elections = world
+            .Brokers.SelectMany(host => host.Node!.Broker.Conditions.Describe().Conditions)
+            .Where(each => each.Kind == (sbyte)ConditionKind.UncleanElection)
+            .ToList();
+        Assert.NotEmpty(elections);
+        Assert.All(elections, each => Assert.EndsWith(risk, each.Action));
+    }
+
     // Such a run leaves the list of the one before it untouched, as Kafka and earlier releases do.
     [Fact]
     public void Run_without_syncs_disqualifies_a_replica_across_later_restarts()
@@ -153,15 +242,7 @@ public sealed class SyncedBlackoutTests
         // Without a hole, only the checkpoint of the high watermark shows the loss.
         world.RunFor(hasHole ? 0 : 6000);
         CutPower(world.Hosts);
-        var copy = world.Hosts[2].Copy()[0];
-        var index = copy.Files.FindIndex(file => file.Path == Path.Join("orders-0", $"{0:D20}.log"));
-        var (path, bytes) = copy.Files[index];
-        Array.Clear(bytes, bytes.Length / 4, bytes.Length / 4);
-        copy.Files[index] = (path, hasHole ? bytes : bytes[..(bytes.Length / 4)]);
-        copy.Files.RemoveAll(file => hasHole && file.Path == OffsetCheckpoint.HighWatermarks);
-        copy.Files.RemoveAll(file => file.Path == OffsetCheckpoint.RecoveryPoints);
-        world.Hosts[2].Replace(copy);
-        world.Hosts[2].AllowLoss();
+        Damage(world.Hosts[2], hasHole);
 
         Open(world, world.Hosts[1..]);
         world.RunFor(WaitMs);
@@ -243,9 +324,69 @@ public sealed class SyncedBlackoutTests
         world.StartAll();
     }
 
-    private static OperatorWorld Start(int seed, ClusterLayout layout, params (string Key, string Value)[] settings)
+    // Node 1 never returns, and node 3 crashes again after this many accesses to its partitions' files and its list, counted from its
+    // registration. Returns null if its recovery has fewer.
+    private static OperatorWorld? CrashDuringRecovery(string background, bool hasHole, int step)
     {
-        var world = new OperatorWorld((ulong)seed, layout);
+        var world = Start(1, ClusterLayout.StaticQuorum, ("barnabas.log.journal", "off"), ("barnabas.log.recovery.background", background));
+        Write(world);
+        Write(world);
+        var host = world.Hosts[2];
+        var epoch = host.Node!.Image.Brokers.Find(host.Id)!.Epoch;
+        CutPower(world.Hosts);
+        if (hasHole)
+        {
+            Damage(host, hasHole);
+        }
+
+        Array.ForEach(world.Hosts[1..], each => each.Start());
+        world.Require(() => host.Node!.Image.Brokers.Find(host.Id)?.Epoch > epoch, "node 3 registers");
+        var (steps, copy) = (0, (DirectoryCopy?)null);
+        host.Disk.Fault = (_, path) =>
+        {
+            var isStep =
+                path.Contains("orders-", StringComparison.Ordinal) || path.Contains(SyncedLogsFile.FileName, StringComparison.Ordinal);
+            if (isStep && steps++ == step)
+            {
+                host.Disk.Fault = (_, _) => null;
+                copy = host.Copy()[0];
+            }
+
+            return null;
+        };
+        world.RunFor(500, () => copy is not null);
+        host.Disk.Fault = (_, _) => null;
+        if (copy is null)
+        {
+            Assert.NotEqual(0, step);
+            return null;
+        }
+
+        CutPower(host);
+        host.Replace(copy);
+        host.AllowLoss();
+        Open(world, world.Hosts[1..]);
+        return world;
+    }
+
+    private static void Damage(OperatedHost host, bool hasHole)
+    {
+        var copy = host.Copy()[0];
+        var index = copy.Files.FindIndex(file => file.Path == Path.Join("orders-0", $"{0:D20}.log"));
+        var (path, bytes) = copy.Files[index];
+        Array.Clear(bytes, bytes.Length / 4, bytes.Length / 4);
+        copy.Files[index] = (path, hasHole ? bytes : bytes[..(bytes.Length / 4)]);
+        copy.Files.RemoveAll(file => hasHole && file.Path == OffsetCheckpoint.HighWatermarks);
+        copy.Files.RemoveAll(file => file.Path == OffsetCheckpoint.RecoveryPoints);
+        host.Replace(copy);
+        host.AllowLoss();
+    }
+
+    private static OperatorWorld Start(int seed, ClusterLayout layout, params (string Key, string Value)[] settings) =>
+        Start(new OperatorWorld((ulong)seed, layout), int.MaxValue, settings);
+
+    private static OperatorWorld Start(OperatorWorld world, int replicas = int.MaxValue, params (string Key, string Value)[] settings)
+    {
         foreach (var host in world.Hosts)
         {
             host.Settings["barnabas.election.comparison.timeout.ms"] = "3000";
@@ -253,7 +394,7 @@ public sealed class SyncedBlackoutTests
         }
 
         world.StartAll();
-        world.AddTopic("orders");
+        world.AddTopic("orders", replicas);
         Write(world);
         world.RunFor(500);
         return world;
@@ -304,7 +445,7 @@ public sealed class SyncedBlackoutTests
         world.Require(() => world.ListOffline().TrueForAll(topic => topic.Partitions.Count == 0), "all partitions have leaders");
         var partitions = world.Brokers.First(host => host.IsOpen).Node!.Image.Topics.Find("orders")!.Partitions;
         Assert.All(world.Acknowledged, record =>
-            Assert.True(Has(world, world.Brokers[partitions[record.Partition].Leader - 1], record), record.Value)
+            Assert.True(Has(world, world.Hosts[partitions[record.Partition].Leader - 1], record), record.Value)
         );
     }
 

@@ -23,7 +23,11 @@ internal sealed class StartupLogLoader(
 )
 {
     private readonly Loop _loop = new("logs", dependencies.Threads.Background, dependencies.Clock);
-    private readonly InheritedSyncedLogs _synced = new(dependencies.Config.Broker.NodeId, dependencies.PreviousIncarnationId);
+    private readonly InheritedSyncedLogs _synced = new(
+        dependencies.Config.Broker.NodeId,
+        dependencies.IncarnationId,
+        dependencies.PreviousIncarnationId
+    );
     private Dictionary<string, LogConfig> _configs = [];
     private IReadOnlyList<RecoveringLog> _recovering = [];
     private bool _isStopping;
@@ -148,10 +152,15 @@ internal sealed class StartupLogLoader(
         {
             try
             {
+                if (dependencies.EarlierFailures.GetValueOrDefault(directory.Files) is { } failure)
+                {
+                    throw failure;
+                }
+
                 directory.Files.ClearCleanShutdown();
                 directory.Files.SyncAfterCrash();
                 ReplayJournal(directory.Files);
-                _synced.Read(directory.Files);
+                replicas.AddCarried(directory, _synced.Read(directory.Files, () => replicas.RewriteSynced(directory)));
             }
             catch (IOException e)
             {
@@ -204,12 +213,18 @@ internal sealed class StartupLogLoader(
                 config,
                 dependencies.Clock.WallMs,
                 CanRefetch(partition),
-                partition?.Replicas.Length > 1
+                partition?.Replicas.Length > 1,
+                () => _synced.Withdraw(directory.Files, found)
             );
             ReportRecovery(found.Partition, opened.Report);
             if (_synced.Contains(directory.Files, found, partition, opened))
             {
                 replicas.AddSynced(directory, opened.Log);
+            }
+            else
+            {
+                // The replica will replace the checkpoints that show the loss.
+                _synced.Withdraw(directory.Files, found);
             }
 
             return new FoundLog(found.TopicId, opened.Log, directory);

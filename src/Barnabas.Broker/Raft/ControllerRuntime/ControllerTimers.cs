@@ -34,7 +34,7 @@ internal sealed class ControllerTimers
         _context = context;
         _decide = decide;
         _sessions = new ActionTimer(CheckSessions);
-        _deadBrokers = new ActionTimer(() => Run(BrokerHeartbeats.FencePostponed));
+        _deadBrokers = new ActionTimer(() => Run(BrokerHeartbeats.FenceDown));
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() =>
         {
@@ -74,7 +74,7 @@ internal sealed class ControllerTimers
             timers.Set(_replicas, _context.Loop.DueIn(ReplicaCheckMs));
         }
 
-        if (StateMachine.Sessions.Dead.Count == 0)
+        if (StateMachine.Sessions.Down.Count == 0)
         {
             timers.Cancel(_deadBrokers);
         }

@@ -95,12 +95,15 @@ public static class BrokerHeartbeats
     /// <summary>
     /// Fences all brokers whose session has expired. A single decision fences them together, so that none is elected to replace another.
     /// </summary>
-    public static object FenceExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
-        Fence(
-            stateMachine,
-            [.. stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs).Union(stateMachine.Sessions.Dead)],
-            decision
-        );
+    public static object FenceExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
+    {
+        foreach (var id in stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs))
+        {
+            MarkDown(stateMachine, id, JointFencing.GetSilentSinceUs(stateMachine));
+        }
+
+        return FenceDown(stateMachine, decision);
+    }
 
     /// <summary>Fences a broker whose process has died, unless it has since registered with a new epoch.</summary>
     public static object FenceDead(ControllerStateMachine stateMachine, int brokerId, long epoch, Decision<MetadataRecord> decision)
@@ -110,24 +113,34 @@ public static class BrokerHeartbeats
             return decision;
         }
 
-        stateMachine.Sessions.MarkDead(brokerId);
-        return FencePostponed(stateMachine, decision);
+        MarkDown(stateMachine, brokerId, stateMachine.NowUs);
+        return FenceDown(stateMachine, decision);
     }
 
-    /// <summary>Fences the <see cref="BrokerSessions.Dead"/> brokers, unless they must still wait.</summary>
-    public static object FencePostponed(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
-        Fence(stateMachine, [.. stateMachine.Sessions.Dead], decision);
-
-    private static Decision<MetadataRecord> Fence(ControllerStateMachine stateMachine, List<int> brokers, Decision<MetadataRecord> decision)
+    /// <summary>Records that a broker has responded to a probe that was sent at this time, which may end a postponed fencing.</summary>
+    public static object OnProbed(ControllerStateMachine stateMachine, BrokerImage broker, long sentUs, Decision<MetadataRecord> decision)
     {
-        if (JointFencing.MustWait(stateMachine, brokers))
+        if (stateMachine.Image.Brokers.Find(broker.Id)?.Epoch == broker.Epoch)
+        {
+            stateMachine.Sessions.OnAlive(broker.Id, sentUs);
+        }
+
+        // A check reads every partition, so the responses of many brokers share one.
+        return stateMachine.Sessions.Awaited.Count == 0 ? FenceDown(stateMachine, decision) : decision;
+    }
+
+    /// <summary>Fences the <see cref="BrokerSessions.Down"/> brokers, unless they must wait for a sign of life from others.</summary>
+    public static object FenceDown(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
+    {
+        stateMachine.Sessions.SetAwaited(JointFencing.FindAwaited(stateMachine));
+        if (stateMachine.Sessions.Awaited.Count > 0)
         {
             return decision;
         }
 
         var after = stateMachine.Image;
         var changed = new List<BrokerImage>();
-        foreach (var id in brokers)
+        foreach (var id in stateMachine.Sessions.Down.ToList())
         {
             if (after.Brokers.Find(id) is { IsFenced: false } broker)
             {
@@ -150,6 +163,18 @@ public static class BrokerHeartbeats
         }
 
         return decision;
+    }
+
+    private static void MarkDown(ControllerStateMachine stateMachine, int brokerId, long timeUs)
+    {
+        if (stateMachine.Image.Brokers.Find(brokerId) is { IsFenced: false })
+        {
+            stateMachine.Sessions.MarkDown(brokerId, timeUs);
+        }
+        else
+        {
+            stateMachine.Sessions.End(brokerId);
+        }
     }
 
     private static BrokerImage GetNextState(

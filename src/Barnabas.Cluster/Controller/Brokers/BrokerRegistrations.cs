@@ -28,15 +28,16 @@ public static class BrokerRegistrations
 
         var before = image.Brokers.Find(request.BrokerId);
         var isKnown = before?.IncarnationId == request.IncarnationId;
-        if (
-            !isKnown
-            && before is { IsFenced: false }
-            && (stateMachine.Sessions.Dead.Count > 0 || JointFencing.MustWait(stateMachine, [before.Id]))
-        )
+        if (!isKnown && before is { IsFenced: false })
         {
-            // The registration would fence the previous incarnation alone. Brokers retry after this error.
-            BrokerHeartbeats.FenceDead(stateMachine, before.Id, before.Epoch, decision);
-            return new BrokerRegistrationResponse { ErrorCode = ErrorCode.DuplicateBrokerRegistration, BrokerEpoch = -1 };
+            // The previous incarnation has lost its session, or has stopped before this controller's process started.
+            stateMachine.Sessions.MarkDown(before.Id, JointFencing.GetSilentSinceUs(stateMachine));
+            if (stateMachine.Sessions.Down.Count > 1 || JointFencing.FindAwaited(stateMachine).Count > 0)
+            {
+                // The registration would fence that incarnation alone. Brokers retry after this error.
+                BrokerHeartbeats.FenceDown(stateMachine, decision);
+                return new BrokerRegistrationResponse { ErrorCode = ErrorCode.DuplicateBrokerRegistration, BrokerEpoch = -1 };
+            }
         }
 
         var broker = ToBroker(request, isKnown ? before! : null, decision.NextOffset);

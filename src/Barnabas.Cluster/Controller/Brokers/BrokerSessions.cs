@@ -12,12 +12,16 @@ public sealed class BrokerSessions
     private readonly Dictionary<int, long> _shutdownOffsets = [];
     private readonly Dictionary<int, (long Epoch, long Offset)> _fencings = [];
 
-    // The brokers that have sent a heartbeat to this controller, and the dead ones that are not fenced yet.
-    private readonly HashSet<int> _heard = [];
-    private readonly SortedSet<int> _dead = [];
+    // When each broker's current registration was last known to run, and by when each broker that is down has stopped.
+    private readonly Dictionary<int, long> _aliveUs = [];
+    private readonly SortedDictionary<int, long> _downUs = [];
+    private SortedSet<int> _awaited = [];
 
-    /// <summary>The brokers whose processes have died, and whose fencing <see cref="JointFencing"/> has postponed.</summary>
-    public IReadOnlyCollection<int> Dead => _dead;
+    /// <summary>The unfenced brokers that have died or lost their sessions, and whose fencing is postponed.</summary>
+    public IReadOnlyCollection<int> Down => _downUs.Keys;
+
+    /// <summary>The brokers whose signs of life the fencing of <see cref="Down"/> awaits.</summary>
+    public IReadOnlyCollection<int> Awaited => _downUs.Count > 0 ? _awaited : Array.Empty<int>();
 
     /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
     public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
@@ -33,8 +37,9 @@ public sealed class BrokerSessions
     /// <summary>Whether the broker has reported that it replayed the metadata up to <paramref name="offset"/>.</summary>
     public bool HasReplayed(int brokerId, long offset) => _heartbeats.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
 
-    /// <summary>Like <see cref="HasHeartbeatAfter"/>, but counts only the heartbeats that this controller has received.</summary>
-    public bool WasHeardAfter(long timeUs, int brokerId) => _heard.Contains(brokerId) && HasHeartbeatAfter(timeUs, brokerId);
+    /// <summary>Whether a broker has shown a sign of life since the last broker of <see cref="Down"/> stopped.</summary>
+    public bool HasOutlivedDown(int brokerId) =>
+        _aliveUs.TryGetValue(brokerId, out var aliveUs) && _downUs.Values.All(downUs => aliveUs >= downUs);
 
     /// <summary>Begins a full session for a broker that the previous controller has left unfenced.</summary>
     public void Inherit(int brokerId, long nowUs) => _heartbeats[brokerId] = (nowUs, -1);
@@ -43,15 +48,28 @@ public sealed class BrokerSessions
     public void OnHeartbeat(int brokerId, long nowUs, long metadataOffset)
     {
         _heartbeats[brokerId] = (nowUs, metadataOffset);
-        _heard.Add(brokerId);
-        _dead.Remove(brokerId);
+        _downUs.Remove(brokerId);
+        OnAlive(brokerId, nowUs);
     }
 
-    /// <summary>Adds a broker to <see cref="Dead"/>.</summary>
-    public void MarkDead(int brokerId) => _dead.Add(brokerId);
+    /// <summary>Records that the broker's current registration ran at this time or later, without renewing its session.</summary>
+    public void OnAlive(int brokerId, long timeUs)
+    {
+        _aliveUs[brokerId] = Math.Max(timeUs, _aliveUs.GetValueOrDefault(brokerId, timeUs));
+        if (HasOutlivedDown(brokerId))
+        {
+            _awaited.Remove(brokerId);
+        }
+    }
 
-    /// <summary>Removes a broker from <see cref="Dead"/>.</summary>
-    public void OnFenced(int brokerId) => _dead.Remove(brokerId);
+    /// <summary>Adds a broker that had stopped by this time to <see cref="Down"/>, unless it is already there.</summary>
+    public void MarkDown(int brokerId, long timeUs) => _downUs.TryAdd(brokerId, timeUs);
+
+    /// <summary>Replaces <see cref="Awaited"/>.</summary>
+    public void SetAwaited(SortedSet<int> brokerIds) => _awaited = brokerIds;
+
+    /// <summary>Removes a broker from <see cref="Down"/>.</summary>
+    public void OnFenced(int brokerId) => _downUs.Remove(brokerId);
 
     /// <summary>Records the metadata offset from which a broker in controlled shutdown leads no partitions.</summary>
     public void SetShutdownOffset(int brokerId, long offset) => _shutdownOffsets[brokerId] = offset;
@@ -75,8 +93,8 @@ public sealed class BrokerSessions
     {
         _heartbeats.Remove(brokerId);
         _shutdownOffsets.Remove(brokerId);
-        _heard.Remove(brokerId);
-        _dead.Remove(brokerId);
+        _aliveUs.Remove(brokerId);
+        _downUs.Remove(brokerId);
     }
 
     /// <summary>Ends all sessions when this controller loses leadership.</summary>
@@ -85,7 +103,7 @@ public sealed class BrokerSessions
         _heartbeats.Clear();
         _shutdownOffsets.Clear();
         _fencings.Clear();
-        _heard.Clear();
-        _dead.Clear();
+        _aliveUs.Clear();
+        _downUs.Clear();
     }
 }

@@ -67,8 +67,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     public bool FindsLeader(string topic, PartitionImage partition) =>
         ComputeChange(topic, partition, partition, NoBroker, allowUnclean: null) is { Leader: >= 0 };
 
-    /// <summary>Elects the available replica that <see cref="LogComparisons"/> has chosen.</summary>
-    public void ElectCompared(TopicImage topic, int index, int leaderId, Decision<MetadataRecord> decision)
+    /// <summary>Elects the available replica that <see cref="LogComparisons"/> has chosen, and records whether it qualifies.</summary>
+    public void ElectCompared(TopicImage topic, int index, int leaderId, bool isSynced, Decision<MetadataRecord> decision)
     {
         if (!topic.Partitions[index].LastKnownElr.Contains(leaderId))
         {
@@ -76,7 +76,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             Add(topic, index, new PartitionChangeRecord { LastKnownElr = [leaderId] }, decision);
         }
 
-        var isElected = ElectUnclean(topic, index, leaderId, decision);
+        var isElected = ElectUnclean(topic, index, leaderId, decision, isSynced);
         Check.That(isElected);
     }
 
@@ -84,11 +84,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     /// Performs an unclean election, which may lose acknowledged records. <paramref name="bestId"/> is the available replica with the
     /// latest log, or <see cref="NoBroker"/> if that is unknown. Returns false if no replica is available.
     /// </summary>
-    public bool ElectUnclean(TopicImage topic, int index, int bestId, Decision<MetadataRecord> decision)
+    public bool ElectUnclean(TopicImage topic, int index, int bestId, Decision<MetadataRecord> decision, bool isBestSynced = false)
     {
         var partition = topic.Partitions[index];
         if (ComputeChange(topic.Name, partition, partition, NoBroker, allowUnclean: true, bestId) is { Leader: >= 0 } change)
         {
+            change.IsLeaderSynced = isBestSynced && change.Leader == bestId;
             Add(topic, index, change, decision);
             return true;
         }

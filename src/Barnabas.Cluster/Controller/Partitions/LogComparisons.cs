@@ -89,7 +89,7 @@ internal sealed class LogComparisons
                 continue;
             }
 
-            election.ElectCompared(topic, key.Index, leaderId, decision);
+            election.ElectCompared(topic, key.Index, leaderId, choice.Qualifies(leaderId), decision);
             if (choice.Qualifies(leaderId))
             {
                 syncedCount++;
