@@ -51,6 +51,9 @@ internal sealed class DirectoryWatch
     /// <summary>For how many ticks a write has hung.</summary>
     public int StalledTicks => Directory.IsOnline ? Math.Max(_probe.PendingTicks, Math.Min(_shards.PendingTicks, _ticksWithoutWrite)) : 0;
 
+    /// <summary>Whether the last tick has found a slow probe.</summary>
+    public bool IsProbeSlow => (_slowHistory & 1) != 0;
+
     /// <summary>Counts a tick, and returns the directory's condition, apart from a stall.</summary>
     /// <param name="isImpaired">Whether the directory counts as slow or hung.</param>
     public Impairment Tick(bool isImpaired)

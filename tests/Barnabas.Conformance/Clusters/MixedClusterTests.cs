@@ -62,6 +62,8 @@ public sealed class MixedClusterTests
         // With acks=all every replica has the records, even if the followers have not learned the high watermark yet.
         foreach (var (firstDirectory, secondDirectory) in first.PartitionFolders("both").Zip(second.PartitionFolders("both")))
         {
+            // Small batches reach their segment with the journal's next checkpoint.
+            Polling.Until(() => GetFirstSegmentLength(firstDirectory) == GetFirstSegmentLength(secondDirectory));
             Assert.Equal(ReadFirstSegment(firstDirectory), ReadFirstSegment(secondDirectory));
         }
     }
@@ -83,6 +85,8 @@ public sealed class MixedClusterTests
         Polling.Until(() => Enumerable.Range(0, 4).All(i => barnabas.Process.Output.Contains($"both-{i} is repaired from an intact copy")));
         Assert.Equal(kafka.PartitionFolders("both").Select(ReadFirstSegment), barnabas.PartitionFolders("both").Select(ReadFirstSegment));
     }
+
+    private static long GetFirstSegmentLength(string folder) => new FileInfo(Path.Combine(folder, FirstSegment)).Length;
 
     private static byte[] ReadFirstSegment(string folder)
     {

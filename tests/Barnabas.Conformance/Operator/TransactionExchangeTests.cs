@@ -38,6 +38,11 @@ public sealed class TransactionExchangeTests
         }
 
         writer.Kill();
+        if (first == "Barnabas")
+        {
+            Command.Run(Checkout.Program, ["log", "replay", writer.DataFolder]).Succeeded();
+        }
+
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), null, writer.DataFolder, writer.ControllerPort);
         using var client = new WireClient(reader.Port);
         var after = new TransactionProducer(client);

@@ -59,9 +59,14 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Data_loss_from_concurrent_power_losses_is_detected()
+    public void Data_loss_from_concurrent_power_losses_without_syncs_is_detected()
     {
-        BugSearch.AssertDetected(Invariant.LeaderComplete, (seed, isPlanted) => Run(seed, cutsPowerOfAll: isPlanted), output);
+        Dictionary<string, string> unsynced = new() { ["barnabas.flush.on.ack"] = "false" };
+        BugSearch.AssertDetected(
+            Invariant.LeaderComplete,
+            (seed, isPlanted) => Run(seed, new WholeClusterWorld(seed, isPlanted, GetClusterKind(seed), settings: unsynced)),
+            output
+        );
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -159,8 +164,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         );
     }
 
-    internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
-        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, GetClusterKind(seed), bug: bug));
+    internal static SeedResult Run(ulong seed, WholeClusterBug bug = WholeClusterBug.None) =>
+        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, GetClusterKind(seed), bug: bug));
 
     internal static SeedResult Run(ulong seed, WholeClusterWorld world, Action? run = null)
     {
