@@ -37,12 +37,7 @@ public sealed class TransactionExchangeTests
             Assert.Equal(ErrorCode.None, producers.Produce("open", open, 0, partition: 1).ErrorCode);
         }
 
-        writer.Kill();
-        if (first == "Barnabas")
-        {
-            Command.Run(Checkout.Program, ["log", "replay", writer.DataFolder]).Succeeded();
-        }
-
+        writer.KillForExchange();
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), null, writer.DataFolder, writer.ControllerPort);
         using var client = new WireClient(reader.Port);
         var after = new TransactionProducer(client);

@@ -86,7 +86,7 @@ public sealed class ShareComparisonTests
             new ConsumerGroupScript(connection, transcript).Run();
             new TopologyScript(connection, transcript).Run();
             new ClassicGroupScript(broker.Port, transcript).RunFirstPart();
-            broker.Kill();
+            broker.KillForExchange();
         }
 
         using var successor = BrokerProcess.Start(second, Settings, folder.At("data"), controllerPort);

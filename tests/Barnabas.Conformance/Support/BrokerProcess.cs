@@ -280,6 +280,16 @@ internal sealed class BrokerProcess : IDisposable
         Process.WaitForExit();
     }
 
+    /// <summary>Kills the process, and replays a shared journal, so that the other implementation can recover the directory.</summary>
+    public void KillForExchange()
+    {
+        Kill();
+        if (Kind == BrokerKind.Barnabas)
+        {
+            Command.Run(Checkout.Program, ["log", "replay", DataFolder]).Succeeded();
+        }
+    }
+
     /// <summary>Suspends the process, leaving its connections open.</summary>
     public void Freeze() => Process.Signal(ChildProcess.SigStop);
 

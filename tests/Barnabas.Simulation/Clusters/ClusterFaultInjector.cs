@@ -1,10 +1,11 @@
-using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Seams;
+using System.Net;
 
 namespace Barnabas.Simulation.Clusters;
 
@@ -180,19 +181,27 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         Array.ForEach(controllers, controller => Network.Block(leader.Address, controller.Address));
         Network.Heal(follower.Address, leader.Address);
         world.RunFor(Random.Next(400));
-        InjectPowerLoss(follower, mayLoseDisk: world.IsElrEnabled || !CanBecomeLastIsrMember());
+        var isExposed = CanBecomeLastIsrMember();
+        InjectPowerLoss(follower, mayLoseDisk: world.IsElrEnabled || !isExposed);
         RestartFollower();
         Array.ForEach(controllers, controller => Network.Heal(leader.Address, controller.Address));
+        if (isExposed && world.IsElrEnabled)
+        {
+            // If the last leader has lost its disk, a single other replica needs an operator once it has crashed.
+            world.RunUntil(() => ListPartitions().All(partition => partition.Leader >= 0), "the eligible replica is elected");
+        }
+
         world.RunUnderLoad(Random.Next(100));
         leader.Stop(StopKind.ProcessCrash);
         RunForRandomTime(1000);
 
         // After a reassignment to two replicas, the isolated leader may be the only other member, and can be fenced first.
         bool CanBecomeLastIsrMember() =>
-            controllers
-                .SelectMany(controller => controller.Node?.Image.Topics.All ?? [])
-                .SelectMany(topic => topic.Partitions)
+            ListPartitions()
                 .Any(partition => partition.Isr.Contains(follower.Id) && partition.Isr.All(id => id == follower.Id || id == leader.Id));
+
+        IEnumerable<PartitionImage> ListPartitions() =>
+            controllers.SelectMany(controller => controller.Node?.Image.Topics.All ?? []).SelectMany(topic => topic.Partitions);
 
         void RestartFollower()
         {

@@ -28,7 +28,7 @@ public sealed class ReassignmentThrottleTests
         var (source, target) = (world.Brokers[0], world.Brokers[1]);
         SetConfig(world, ConfigKind.Broker, "", $"{side}.replication.throttled.rate", $"{BytesPerSecond}");
         SetConfig(world, ConfigKind.Topic, topic.Name, $"{side}.replication.throttled.replicas", "*");
-        var logBytes = source.Copy()[0].Files.Single(file => file.Path == $"{topic.Name}-0/{0:D20}.log").Bytes.Length;
+        var logBytes = source.Node!.Find(topic.Id, 0)!.View.GetEndPosition(0);
 
         var startUs = world.Clock.MonotonicUs;
         world.Call<AlterPartitionReassignmentsResponse>(

@@ -21,9 +21,11 @@ public sealed class InjectedErrorTests : IDisposable
     [InlineData("pwritev", "EIO", "00000000000000000000.log")]
     [InlineData("?rename,?renameat,?renameat2", "EIO", "../replication-offset-checkpoint.tmp")]
     [InlineData("fsync", "EIO", "..")]
-    public void Only_the_failing_directory_goes_offline(string calls, string errno, string file)
+    [InlineData("fdatasync", "EIO", "00000000000000000000.log", true)]
+    [InlineData("pwritev", "EIO", "00000000000000000000.log", true)]
+    public void Only_the_failing_directory_goes_offline(string calls, string errno, string file, bool usesJournal = false)
     {
-        using var broker = Start();
+        using var broker = Start(usesJournal);
         var partitions = Enumerable.Range(0, Partitions).Select(index => new PartitionProbe(broker, Topic, index)).ToList();
         Array.ForEach([.. partitions], ProduceRecords);
         var failing = partitions.FindAll(p => Directory.Exists(folder.At($"b/{Topic}-{p.Index}")));
@@ -48,7 +50,8 @@ public sealed class InjectedErrorTests : IDisposable
         }
 
         Assert.Equal(1, broker.Process.Output.Split($"{folder.At("b")} is offline").Length - 1);
-        Assert.Equal(0, broker.Terminate());
+        Assert.Equal(usesJournal ? 1 : 0, broker.Terminate());
+        Assert.Equal(usesJournal, broker.Process.Errors.Contains($"barnabas log replay {folder.At("b")}", StringComparison.Ordinal));
         Assert.Equal((true, false), (File.Exists(folder.At("a/.kafka_cleanshutdown")), File.Exists(folder.At("b/.kafka_cleanshutdown"))));
 
         // After a restart with a working disk, every acknowledged record is present.
@@ -137,13 +140,15 @@ public sealed class InjectedErrorTests : IDisposable
         }
     }
 
-    private BrokerProcess Start()
+    // With the journal, a segment is first written and synced at a checkpoint.
+    private BrokerProcess Start(bool usesJournal = false)
     {
         var broker = BrokerProcess.Start(
             new Dictionary<string, string>
             {
                 ["log.dirs"] = $"{folder.At("a")},{folder.At("b")}",
-                ["barnabas.flush.on.ack"] = "true",
+                ["barnabas.log.journal"] = usesJournal ? "auto" : "off",
+                ["barnabas.log.journal.checkpoint.ms"] = "1000",
                 ["replica.high.watermark.checkpoint.interval.ms"] = "100",
             }
         );
