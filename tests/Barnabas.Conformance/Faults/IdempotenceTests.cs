@@ -64,6 +64,7 @@ public sealed class IdempotenceTests
 
         proxy.OnResponse = (_, _) => ProxyAction.Forward;
         AssertSameLines(lines, Kcat.Consume(broker, "once").Succeeded().Output);
+        broker.Terminate();
         var batches = Batch.ReadFromFolder(broker.PartitionFolders("once").Single());
         Assert.Equal(Records, batches.Sum(batch => batch.Records));
     }

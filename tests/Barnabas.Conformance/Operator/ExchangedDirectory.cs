@@ -41,7 +41,7 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
     {
         if (isKilled)
         {
-            _broker!.Kill();
+            _broker!.KillForExchange();
         }
         else
         {

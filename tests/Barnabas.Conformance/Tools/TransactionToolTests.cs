@@ -53,6 +53,9 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
             $@"1\s+{id}\s+\d+\s+\d+\s+CompleteCommit\s+60000",
             fixture.RunTool("transactions", "describe", "--transactional-id", id)
         );
+
+        // Kafka's tool reads only the segments, which have all records once the idle broker has removed its journal.
+        Polling.Until(() => !Directory.Exists(Path.Join(fixture.Broker.DataFolder, "barnabas-journal")));
         var logs = fixture.Broker.PartitionFolders("__transaction_state").Select(folder => Directory.GetFiles(folder, "*.log").Single());
         var dump = fixture.Tools.Run("dump-log", "--transaction-log-decoder", "--files", string.Join(',', logs));
         Assert.Contains($"\"transactionalId\":\"{id}\"", dump);
