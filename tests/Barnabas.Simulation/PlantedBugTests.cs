@@ -21,7 +21,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         (PlantedBug.ProducerStateLostAtRoll, "stops", Invariant.ProducerState),
         (PlantedBug.TruncationMidBatch, "leaders", Invariant.RecordsUnchanged),
         (PlantedBug.CleanFlagEarly, "stops", Invariant.CleanShutdownMarker),
-        (PlantedBug.CheckpointBeforeFlush, "power", Invariant.LogDurable),
+        (PlantedBug.CheckpointBeforeFlush, "power", Invariant.ViewReadable),
         (PlantedBug.SwapBeforeSync, "compaction", Invariant.ViewReadable),
         (PlantedBug.TombstoneDroppedEarly, "compaction", Invariant.TombstoneRetention),
         (PlantedBug.StableOffsetTooHigh, "transactions", Invariant.LastStableOffset),

@@ -8,12 +8,14 @@ namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
 /// Runs whole clusters under crashes and network partitions. Acknowledged records must stay, once and in order, and transactions must end
-/// as reported.
+/// as reported. The campaign does not sync, so that only replication protects the records. <see cref="DurabilityTests"/> syncs.
 /// </summary>
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
     private const int MinSteps = 5_000;
     private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 40);
+
+    private static readonly Dictionary<string, string> WithoutSyncs = new() { ["barnabas.flush.on.ack"] = "false" };
 
     private static readonly string[] FaultKinds =
     [
@@ -61,12 +63,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void Data_loss_from_concurrent_power_losses_without_syncs_is_detected()
     {
-        Dictionary<string, string> unsynced = new() { ["barnabas.flush.on.ack"] = "false" };
-        BugSearch.AssertDetected(
-            Invariant.LeaderComplete,
-            (seed, isPlanted) => Run(seed, new WholeClusterWorld(seed, isPlanted, GetClusterKind(seed), settings: unsynced)),
-            output
-        );
+        BugSearch.AssertDetected(Invariant.LeaderComplete, (seed, isPlanted) => Run(seed, cutsPowerOfAll: isPlanted), output);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -164,8 +161,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         );
     }
 
-    internal static SeedResult Run(ulong seed, WholeClusterBug bug = WholeClusterBug.None) =>
-        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, GetClusterKind(seed), bug: bug));
+    internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
+        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, GetClusterKind(seed), bug: bug, settings: WithoutSyncs));
 
     internal static SeedResult Run(ulong seed, WholeClusterWorld world, Action? run = null)
     {
