@@ -53,7 +53,9 @@ public sealed class EmbeddedClusterTests
     public async Task Replica_that_lost_unflushed_records_in_the_middle_of_its_log_fetches_them_again()
     {
         using var folder = new TempFolder();
-        await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { DataDirectory = folder.At("data") });
+        Dictionary<string, string> unsynced = new() { ["barnabas.flush.on.ack"] = "false" };
+        var options = new EmbeddedClusterOptions { DataDirectory = folder.At("data"), Config = unsynced };
+        await using var cluster = await EmbeddedCluster.StartAsync(3, options);
         var topic = Create(cluster, "kept");
         var acknowledged = new List<string>();
         using var stopping = new CancellationTokenSource();

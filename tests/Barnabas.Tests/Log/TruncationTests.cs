@@ -122,9 +122,10 @@ public sealed class TruncationTests : IDisposable
             }
             catch (IOException)
             {
-                disk.FailAt = int.MaxValue;
+                // The crash has interrupted the truncation.
             }
 
+            disk.FailAt = int.MaxValue;
             fixture.ReopenAfterCrash(recoveryPoint: 40);
             var view = fixture.Log.View;
             var isOld = view.LogEndOffset >= Math.Min(newStart, 40) && view.LogEndOffset <= 40;

@@ -117,17 +117,14 @@ public sealed class RecordScanTests(TestConsole console)
         var topic = await console.CreateTopicAsync(1, "first");
         await console.ProduceAsync(topic, 1, "second");
         await console.ProduceAsync(topic, 1, "third");
-        using (
-            var file = File.Open(
-                Directory.GetFiles(Path.Join(console.DataFolder, $"{topic}-0"), "*.log")[0],
-                FileMode.Open,
-                FileAccess.ReadWrite,
-                FileShare.ReadWrite
-            )
-        )
+
+        // The batches reach their segment with the journal's next checkpoint.
+        var path = Directory.GetFiles(Path.Join(console.DataFolder, $"{topic}-0"), "*.log")[0];
+        using (var file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
         {
             var bytes = new byte[300];
-            file.Position = bytes.AsSpan(0, file.Read(bytes)).IndexOf("second"u8);
+            Polling.Until(() => bytes.AsSpan(0, RandomAccess.Read(file.SafeFileHandle, bytes, 0)).IndexOf("third"u8) >= 0);
+            file.Position = bytes.AsSpan().IndexOf("second"u8);
             file.WriteByte(0);
         }
 

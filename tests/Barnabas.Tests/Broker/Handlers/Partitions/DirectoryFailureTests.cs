@@ -16,6 +16,9 @@ namespace Barnabas.Tests.Broker.Handlers.Partitions;
 public sealed class DirectoryFailureTests : IAsyncLifetime
 {
     private const int Partitions = 8;
+
+    // The shared journal does not take such a batch, so it is appended to its segment immediately.
+    private const int LargeBytes = 200_000;
     private readonly TestNode _node = TestNode.With(["a", "b"], "replica.high.watermark.checkpoint.interval.ms=50");
     private readonly FaultyDisk _disk = new(new FileDisk());
     private int[] _inA = [],
@@ -208,14 +211,8 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     public async Task Append_on_a_full_disk_is_rolled_back_and_the_partition_recovers(int bytesThrough)
     {
         _disk.PartialWriteBytes = bytesThrough;
-        _disk.Before = (call, path) =>
-        {
-            if (call == "write" && InB(path))
-            {
-                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
-            }
-        };
-        Assert.Equal(ErrorCode.KafkaStorageError, Produce(_inB[0]).ErrorCode);
+        FillB();
+        Assert.Equal(ErrorCode.KafkaStorageError, Produce(_inB[0], bytes: LargeBytes).ErrorCode);
         Assert.Equal(ErrorCode.None, Produce(_inA[0]).ErrorCode);
         _disk.Before = null;
         Polling.Until(() => Produce(_inB[0]) is { ErrorCode: ErrorCode.None, BaseOffset: 1 });
@@ -223,6 +220,20 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         await _node.Stop();
         await _node.Start();
         Assert.Equal((ErrorCode.None, 2L), ToResult(ProduceWhenLeader(_inB[0])));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Batch_whose_sync_has_found_the_disk_full_is_acknowledged_when_space_is_available()
+    {
+        FillB();
+        var pending = Task.Run(() => Produce(_inB[0]));
+        Polling.Until(() => _node.Log.Contains("ENOSPC", StringComparison.Ordinal));
+        Assert.Equal(ErrorCode.None, Produce(_inA[0]).ErrorCode);
+        Assert.False(pending.IsCompleted);
+        _disk.Before = null;
+        Assert.Equal((ErrorCode.None, 1L), ToResult(await pending));
+        AssertNothingIsOffline();
     }
 
     [Theory, InlineData(0), InlineData(7)]
@@ -238,16 +249,10 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
                 ProducerEpoch = 0,
                 BaseSequence = firstSequence + index,
             };
-            return client.Produce("t", _inB[0], PartitionServer.Batch(options, $"{index}")).ErrorCode;
+            return client.Produce("t", _inB[0], PartitionServer.Batch(options, new string('x', LargeBytes))).ErrorCode;
         }
 
-        _disk.Before = (call, path) =>
-        {
-            if (call == "write" && InB(path))
-            {
-                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
-            }
-        };
+        FillB();
         Assert.Equal(ErrorCode.KafkaStorageError, Send(0));
         _disk.Before = null;
         Polling.Until(() => Produce(_inB[0]).ErrorCode == ErrorCode.None);
@@ -343,6 +348,15 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         Assert.Equal([ErrorCode.None, ErrorCode.KafkaStorageError], described.Select(r => r.ErrorCode));
         Assert.Equal([-1L, -1L], [described[1].TotalBytes, described[1].UsableBytes]);
     }
+
+    private void FillB() =>
+        _disk.Before = (call, path) =>
+        {
+            if (call == "write" && InB(path))
+            {
+                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
+            }
+        };
 
     private void AssertNothingIsOffline()
     {
