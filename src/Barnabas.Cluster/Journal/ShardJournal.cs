@@ -15,11 +15,16 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 {
     private const long RetryUs = 500_000;
     private const int MaxIdleSyncs = 4;
+
+    // The kernel writes all dirty pages at once when it chooses to, and the syncs for acknowledgments then queue behind them.
+    private const int MaxDirtyBytes = 256 << 10;
+
     private readonly Stack<JournalSync> _idleSyncs = [];
     private JournalBuffer? _buffer;
     private JournalPolicy _policy;
     private JournalSync? _sync;
     private int _syncingBytes;
+    private long _dirtyBytes;
     private bool _isInUse;
 
     public SharedJournal Shared => journal;
@@ -110,6 +115,11 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
                 _sync ??= _idleSyncs.TryPop(out var idle) ? idle : new JournalSync(journal.Writer, this);
                 _sync.Add(replica, entry, checksDirectory: replica.Syncs.OnJournalSyncStarted());
                 WriteBack(emptiesCache: false);
+                if (_dirtyBytes >= MaxDirtyBytes)
+                {
+                    _dirtyBytes = 0;
+                    journal.Loop.Post(new ActionTask(Buffer.PrepareWriteOut()));
+                }
             }
         }
         catch (IOException e)
@@ -185,6 +195,7 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
             Health.Fail(SharedJournal.Operation, e);
         }
 
+        _dirtyBytes = 0;
         done(_buffer?.ListSyncedFiles() ?? []);
     }
 
@@ -271,6 +282,7 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     {
         if (_buffer!.WriteBack(emptiesCache) is > 0 and var bytes)
         {
+            _dirtyBytes += bytes;
             Health.FreeSpace.RecordWrite(bytes);
         }
 

@@ -152,6 +152,17 @@ public sealed class JournalBuffer(int capacityBytes)
     /// <summary>Returns the files that have synced entries. They stay open until <see cref="Release"/>.</summary>
     public List<IDiskFile> ListSyncedFiles() => [.. _files.Where(file => file.HasSyncedEntries).Select(file => file.Inner)];
 
+    /// <summary>Returns an action that starts the write-out of the files with synced entries. Run it once, on any thread.</summary>
+    public Action PrepareWriteOut()
+    {
+        var files = _files.Where(file => file.HasSyncedEntries).Select(file => (file.Inner, Lease: file.Retain())).ToList();
+        return () =>
+        {
+            files.ForEach(file => file.Inner.StartWriteOut());
+            files.ForEach(file => file.Lease.Release());
+        };
+    }
+
     /// <summary>Releases the segments whose entries were all in the journal's files up to this generation, which are now retired.</summary>
     public void Release(long retiredGeneration) => _files.RemoveAll(file => file.TryDetach(retiredGeneration));
 

@@ -175,6 +175,13 @@ internal sealed class JournaledFile : IDiskFile
         return true;
     }
 
+    /// <summary>Keeps <see cref="Inner"/> open until the caller releases the returned lease.</summary>
+    internal SegmentLease Retain()
+    {
+        _lease.Retain();
+        return _lease;
+    }
+
     /// <summary>Stops keeping the file open. Readers still get the cached bytes.</summary>
     internal void Abandon() => _lease.Release();
 
