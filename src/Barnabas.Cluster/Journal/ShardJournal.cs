@@ -280,10 +280,16 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 
     private void WriteBack(bool emptiesCache)
     {
-        if (_buffer!.WriteBack(emptiesCache) is > 0 and var bytes)
+        if ((emptiesCache ? _buffer!.CachedFileCount : _buffer!.LargeFileCount) is > 0 and var fileCount)
         {
+            var startUs = Loop.MeasureUs();
+            var bytes = _buffer.WriteBack(emptiesCache);
+            var endUs = Loop.MeasureUs();
             _dirtyBytes += bytes;
             Health.FreeSpace.RecordWrite(bytes);
+
+            // With synced entries, these are the only writes of the shard's thread.
+            Health.SlowDisk.RecordWrite((endUs - startUs) / fileCount, endUs, Loop);
         }
 
         if (emptiesCache)

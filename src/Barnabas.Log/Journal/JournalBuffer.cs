@@ -45,7 +45,10 @@ public sealed class JournalBuffer(int capacityBytes)
     internal Extent[] Extents { get; } = GC.AllocateUninitializedArray<Extent>(capacityBytes / MinEntryBytes);
 
     /// <summary>The number of files that have cached bytes.</summary>
-    internal int CachedFileCount { get; set; }
+    public int CachedFileCount { get; internal set; }
+
+    /// <summary>The number of files whose cached bytes have reached the size of a large write since <see cref="WriteBack"/>.</summary>
+    public int LargeFileCount => _largeFiles.Count;
 
     /// <summary>
     /// Copies a log's staged batches into the current frame, without changing the log. Returns false if they do not fit.

@@ -340,7 +340,7 @@ public sealed class CompareTests : IDisposable
     [InlineData("--rounds 2 --publish", "cannot publish openmessaging: it needs at least 3 rounds of 20 s")]
     [InlineData("--scale 2 --publish", "cannot publish openmessaging: it needs --scale 1")]
     [InlineData("--warm-up 0 --publish", "cannot publish openmessaging: it needs a --warm-up above 0")]
-    [InlineData("--kafka-heap 2048 --publish", "cannot publish follower-return: it needs a --kafka-heap of at least 4096 MiB")]
+    [InlineData("--kafka-heap 2048 --publish", "cannot publish java-topics: it needs a --kafka-heap of at least 4096 MiB")]
     [InlineData("--no-kafka --publish", "cannot publish openmessaging: it needs the figures of Kafka")]
     [InlineData("--only cluster --no-kafka", "KAFKA_HOME is not set")]
     [InlineData("--only small", "KAFKA_HOME is not set")]

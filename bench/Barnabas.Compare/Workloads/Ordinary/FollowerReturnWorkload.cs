@@ -7,8 +7,11 @@ namespace Barnabas.Compare.Workloads.Ordinary;
 internal sealed class FollowerReturnWorkload(string name, string title, BrokerSetup setup, int partitions, ClientShape shape)
     : Workload(name, title, setup)
 {
-    /// <summary>Three checkpoint intervals of the shared journal.</summary>
-    public override int MinSeconds => 30;
+    // A default round then spans three checkpoint intervals of the shared journal.
+    private const double DurationFactor = 1.5;
+
+    /// <inheritdoc/>
+    public override int MinSeconds => Options.DefaultSeconds;
 
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender) =>
@@ -18,7 +21,7 @@ internal sealed class FollowerReturnWorkload(string name, string title, BrokerSe
             {
                 contender.Clients.Open(contender, Setup, topic, shape);
                 started();
-                var measured = contender.Clients.Measure(contender, shape.ValueBytes, contender.Seconds);
+                var measured = contender.Clients.Measure(contender, shape.ValueBytes, DurationFactor * contender.Seconds);
                 contender.Clients.Close();
                 return measured;
             }

@@ -227,8 +227,12 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     public async Task Batch_whose_sync_has_found_the_disk_full_is_acknowledged_when_space_is_available()
     {
         FillB();
+        var earlierCalls = _disk.Calls.Count;
         var pending = Task.Run(() => Produce(_inB[0]));
-        Polling.Until(() => _node.Log.Contains("ENOSPC", StringComparison.Ordinal));
+
+        // After the journal, the replica tries its segment.
+        var segment = _node.At($"b/t-{_inB[0]}/{0:D20}.log");
+        Polling.Until(() => _disk.Calls.Skip(earlierCalls).Any(c => c.Call == "write" && c.Path == segment));
         Assert.Equal(ErrorCode.None, Produce(_inA[0]).ErrorCode);
         Assert.False(pending.IsCompleted);
         _disk.Before = null;
@@ -280,14 +284,14 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         Assert.Equal([ErrorCode.NotEnoughReplicas, ErrorCode.None, ErrorCode.None], [Send(1), Send(0), Send(1)]);
     }
 
-    [Fact]
-    public void Hung_disk_that_was_detected_as_slow_does_not_block_other_directories()
+    [Theory, InlineData(LargeBytes), InlineData(40_000)]
+    public void Hung_disk_that_was_detected_as_slow_does_not_block_other_directories(int bytes)
     {
         // These writes take over 20 ms on I/O threads. On a busy host, the first ones may be attributed to scheduling delay.
         _disk.Before = (call, path) => SpinWait.SpinUntil(() => !(call == "write" && InB(path)), TimeSpan.FromMilliseconds(40));
         Polling.Until(() =>
         {
-            Assert.Equal(ErrorCode.None, Produce(_inB[0]).ErrorCode);
+            Assert.Equal(ErrorCode.None, Produce(_inB[0], bytes: bytes).ErrorCode);
             return _node.Log.Contains("run on a dedicated thread", StringComparison.Ordinal);
         });
 
@@ -301,7 +305,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
                 release.Wait(TimeSpan.FromSeconds(60));
             }
         };
-        var stuck = _inB.Select(p => Task.Run(() => Produce(p))).ToArray();
+        var stuck = _inB.Select(p => Task.Run(() => Produce(p, bytes: bytes))).ToArray();
         Polling.Until(() => Writes() > before);
 
         // Cover connections on every I/O thread, and partitions of the other directory on each.
