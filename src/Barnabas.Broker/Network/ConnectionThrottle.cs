@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Quotas;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Network;
 
@@ -33,14 +34,26 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
         return allowance.RequestTime is null ? 0 : Loop.MeasureUs();
     }
 
-    /// <summary>Records the handler's time, and charges the request if it is already complete.</summary>
+    /// <summary>Records the handler's time, charges produced bytes, and charges the rest if the request is already complete.</summary>
     public void EndHandling(Request request, ClientQuotaAccounts allowance, long startUs)
     {
         _handling = null;
         request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - startUs;
 
         // The handler has removed the quotas if the request came from another broker, which is exempt from them.
-        if (request is { IsDone: true, Allowance: not null })
+        if (request.Allowance is null)
+        {
+            return;
+        }
+
+        // The next request would otherwise begin while this one waits for its sync or its followers.
+        request.ProduceThrottleUs = request.ApiKey == ApiKey.Produce ? allowance.ChargeProduced(request.FrameBytes, Loop.NowUs) : 0;
+        if (request.ProduceThrottleUs > 0)
+        {
+            Mute(Math.Min(request.ProduceThrottleUs, _maxMuteMs * 1000L));
+        }
+
+        if (request.IsDone)
         {
             Charge(request, allowance);
         }
@@ -83,7 +96,7 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
     private void Charge(Request request, ClientQuotaAccounts allowance)
     {
         var bytesOut = request.IsThrottledFetch || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
-        var throttleUs = allowance.Charge(request.ApiKey, request.FrameBytes, bytesOut, request.HandledUs, Loop.NowUs);
+        var throttleUs = Math.Max(request.ProduceThrottleUs, allowance.Charge(request.ApiKey, bytesOut, request.HandledUs, Loop.NowUs));
         var throttleMs = request.WriteThrottleTime((int)Math.Min((throttleUs + 999) / 1000, _maxMuteMs));
         if (throttleMs > 0)
         {

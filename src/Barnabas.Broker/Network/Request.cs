@@ -118,6 +118,9 @@ public sealed class Request : LoopTask
     /// <summary>The microseconds that the connection's loop spent in the handler.</summary>
     internal long HandledUs { get; set; }
 
+    /// <summary>The throttle time for the request's size, which is charged when it begins. Valid only with an allowance.</summary>
+    internal long ProduceThrottleUs { get; set; }
+
     /// <summary>The offset of the throttle time in the response if the handler knows it; otherwise 0.</summary>
     internal int ThrottleTimeOffset { get; set; }
 

@@ -24,20 +24,19 @@ internal sealed class ClientQuotaAccounts(QuotaRules rules, string user, byte[] 
         && Fetched?.IsExpired != true
         && RequestTime?.IsExpired != true;
 
+    /// <summary>Charges the size of a Produce request that has begun, and returns the throttle time in microseconds.</summary>
+    public long ChargeProduced(int bytes, long nowUs) =>
+        Produced is { } produced ? RecordThrottle(produced, produced.Charge(bytes, nowUs)) : 0;
+
     /// <summary>Charges a completed request, and returns the throttle time in microseconds.</summary>
     /// <param name="api">The request's API.</param>
-    /// <param name="bytesIn">The size of the request.</param>
     /// <param name="bytesOut">The size of the response, or 0 for a throttled fetch, which costs nothing.</param>
     /// <param name="threadUs">The thread time that the request used.</param>
     /// <param name="nowUs">The current monotonic time.</param>
-    public long Charge(ApiKey api, int bytesIn, int bytesOut, long threadUs, long nowUs)
+    public long Charge(ApiKey api, int bytesOut, long threadUs, long nowUs)
     {
         var waitUs = 0L;
-        if (api == ApiKey.Produce && Produced is { } produced)
-        {
-            waitUs = RecordThrottle(produced, produced.Charge(bytesIn, nowUs));
-        }
-        else if (api is ApiKey.Fetch or ApiKey.ShareFetch && Fetched is { } fetched)
+        if (api is ApiKey.Fetch or ApiKey.ShareFetch && Fetched is { } fetched)
         {
             // A fetch that returns data is charged but not throttled. The client's next fetch is throttled instead, and returns no records.
             if (bytesOut > 0)

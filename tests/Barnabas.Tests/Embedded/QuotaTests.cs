@@ -96,7 +96,7 @@ public sealed class QuotaTests
         var request = PartitionServer.Produce(1, (0, ConfiguredBroker.Batch(valueBytes: 2_000, broker.NowMs, new BatchOptions())));
         broker.Client.Send(TestClientMessages.Frames(9, request, request));
         var waitMs = broker.Client.ReceiveMessage<ProduceResponse>(9).ThrottleTimeMs;
-        Assert.InRange(broker.Files("t-0", "*.log").Single().Length, 2_000, 3_000);
+        Assert.Equal(1, broker.Broker.Running!.Replicas.Find("t", 0)!.View.LogEndOffset);
         await broker.AdvanceUntil(() => broker.Client.Socket.Available > 0, TimeSpan.FromMilliseconds(waitMs));
         Assert.Equal(1, broker.Client.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0].BaseOffset);
     }

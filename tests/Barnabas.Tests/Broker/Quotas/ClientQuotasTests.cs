@@ -20,9 +20,9 @@ public sealed class ClientQuotasTests
         Assert.Same(app.Produced, again.Produced);
         Assert.NotSame(app.Produced, other.Produced);
         Assert.Null(app.Fetched);
-        Assert.Equal(1 * Second, app.Charge(ApiKey.Produce, 11_000, 50, 0, Start));
-        Assert.Equal(2 * Second, again.Charge(ApiKey.Produce, 1_000, 50, 0, Start));
-        Assert.Equal(0, other.Charge(ApiKey.Produce, 10_000, 50, 0, Start));
+        Assert.Equal(1 * Second, app.ChargeProduced(11_000, Start));
+        Assert.Equal(2 * Second, again.ChargeProduced(1_000, Start));
+        Assert.Equal(0, other.ChargeProduced(10_000, Start));
     }
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class ClientQuotasTests
         Assert.NotSame(first, quotas.GetAccounts(first, "alice", "apq"u8, Start));
         Assert.Null(quotas.GetAccounts(first, "bob", "app"u8, Start)!.Produced);
 
-        first.Charge(ApiKey.Produce, 20_000, 50, 0, Start);
+        first.ChargeProduced(20_000, Start);
         Change(quotas, ("producer_byte_rate", 5000, [("user", "alice")]));
         var now = quotas.GetAccounts(first, "alice", "app"u8, Start)!;
         Assert.Equal(0, now.Produced!.GetWaitUs(Start));
@@ -49,9 +49,9 @@ public sealed class ClientQuotasTests
     public void Request_time_is_a_percentage_of_a_thread_and_throttles_at_most_one_sample()
     {
         var client = GetAccounts(CreateQuotas(("request_percentage", 50, [("user", "alice")])), "app");
-        Assert.Equal(0, client.Charge(ApiKey.Metadata, 100, 100, threadUs: 5 * Second, Start));
-        Assert.Equal(2_000, client.Charge(ApiKey.Metadata, 100, 100, threadUs: 1_000, Start));
-        Assert.Equal(1 * Second, client.Charge(ApiKey.Metadata, 100, 100, threadUs: 60 * Second, Start));
+        Assert.Equal(0, client.Charge(ApiKey.Metadata, 100, threadUs: 5 * Second, Start));
+        Assert.Equal(2_000, client.Charge(ApiKey.Metadata, 100, threadUs: 1_000, Start));
+        Assert.Equal(1 * Second, client.Charge(ApiKey.Metadata, 100, threadUs: 60 * Second, Start));
     }
 
     /// <summary>Some clients use a new random client ID for each connection.</summary>
@@ -64,7 +64,7 @@ public sealed class ClientQuotasTests
         {
             // A hundred IDs arrive per second, and none needs an account for more than ten seconds.
             var now = Start + (i * (Second / 100));
-            GetAccounts(quotas, $"client-{i}", now: now).Charge(ApiKey.Produce, 10_000, 50, 0, now);
+            GetAccounts(quotas, $"client-{i}", now: now).ChargeProduced(10_000, now);
             Assert.True(i % 10_000 != 0 || quotas.Accounts.Count() <= 3_000, $"{quotas.Accounts.Count()} accounts after {i}");
         }
     }
@@ -75,7 +75,7 @@ public sealed class ClientQuotasTests
         var quotas = CreateQuotas(("producer_byte_rate", 1000, [("client-id", null)]));
         for (var i = 0; i < ClientQuotas.MaxAccounts; i++)
         {
-            GetAccounts(quotas, $"client-{i}").Charge(ApiKey.Produce, 10_000, 50, 0, Start);
+            GetAccounts(quotas, $"client-{i}").ChargeProduced(10_000, Start);
         }
 
         Assert.Same(GetAccounts(quotas, "late").Produced, GetAccounts(quotas, "later").Produced);
@@ -94,11 +94,11 @@ public sealed class ClientQuotasTests
     {
         var quotas = CreateQuotas(("producer_byte_rate", 1000, [("client-id", null)]));
         var idle = GetAccounts(quotas, "app");
-        idle.Charge(ApiKey.Produce, 10_000, 50, 0, Start);
+        idle.ChargeProduced(10_000, Start);
         var later = Start + (60 * Second);
         for (var i = 0; i < 1_001; i++)
         {
-            GetAccounts(quotas, $"client-{i}", now: later).Charge(ApiKey.Produce, 10_000, 50, 0, later);
+            GetAccounts(quotas, $"client-{i}", now: later).ChargeProduced(10_000, later);
         }
 
         var other = GetAccounts(quotas, "app", now: later);
@@ -128,7 +128,7 @@ public sealed class ClientQuotasTests
         var prefix = new string('x', 10_000);
         for (var i = 0; i < 50; i++)
         {
-            GetAccounts(quotas, $"{prefix}{i}").Charge(ApiKey.Produce, 1000, 50, 0, Start);
+            GetAccounts(quotas, $"{prefix}{i}").ChargeProduced(1000, Start);
         }
 
         Assert.Equal(5, quotas.Accounts.Count());
