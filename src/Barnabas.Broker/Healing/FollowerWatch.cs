@@ -27,9 +27,13 @@ internal sealed class FollowerWatch(int nodeId, FollowerContacts contacts, Repli
     /// <summary>Counts a tick.</summary>
     /// <param name="image">The current metadata.</param>
     /// <param name="isListening">False while this broker itself may keep requests waiting, so that silence proves nothing.</param>
+    /// <param name="isDiskSlow">
+    /// Whether this tick does not count. Followers sync between their fetches, so storage that is slow for all brokers would look like
+    /// broken links.
+    /// </param>
     /// <param name="hasSession">False while the followers may have another leader.</param>
     /// <param name="lostTicks">The silence after which a follower is lost.</param>
-    public void Tick(MetadataImage image, bool isListening, bool hasSession, int lostTicks)
+    public void Tick(MetadataImage image, bool isListening, bool isDiskSlow, bool hasSession, int lostTicks)
     {
         if (image.Topics != _topics)
         {
@@ -42,7 +46,7 @@ internal sealed class FollowerWatch(int nodeId, FollowerContacts contacts, Repli
             var follower = _followers.GetValueOrDefault(id);
             var hasFetched = contacts.TakeFetch(id);
             follower.HasFetched |= hasFetched;
-            follower.SilentTicks = hasFetched || !isListening ? 0 : follower.SilentTicks + 1;
+            follower.SilentTicks = hasFetched || !isListening ? 0 : follower.SilentTicks + (isDiskSlow ? 0 : 1);
 
             // A new follower is also silent while it creates its logs, which matters only if a producer waits.
             var isOverdue = Math.Min(follower.SilentTicks, _sessionTicks) >= lostTicks;

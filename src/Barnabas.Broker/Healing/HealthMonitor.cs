@@ -136,10 +136,10 @@ internal sealed class HealthMonitor
             Log(held.Cause == before ? null : $"{watch.Directory.Files.Path} {Describe(held.Cause)}");
         }
 
-        // Followers sync between their fetches, so storage that is slow for all brokers would look like broken links.
-        var isListening = ioTicks < 2 && !_connections.IsDisconnected && !_directories.Any(each => each.Watch.IsProbeSlow);
+        var isListening = ioTicks < 2 && !_connections.IsDisconnected;
+        var isDiskSlow = _directories.Any(each => each.Watch.IsProbeSlow);
         var hasSession = _dependencies.Lifecycle.IsConfirmed;
-        _followers.Tick(_broker.Metadata.Image, isListening, hasSession, (int)(policy.SilenceMs / TickMs));
+        _followers.Tick(_broker.Metadata.Image, isListening, isDiskSlow, hasSession, (int)(policy.SilenceMs / TickMs));
         var facts = new NodeFacts
         {
             DirectoryStalledMs = (long)_directories.Select(each => each.Watch.StalledTicks).DefaultIfEmpty().Max() * TickMs,

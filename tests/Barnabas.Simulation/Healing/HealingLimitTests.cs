@@ -57,7 +57,7 @@ public sealed class HealingLimitTests
         {
             for (var tick = 0; tick < count; tick++)
             {
-                watch.Tick(current, isListening: true, hasSession: true, LostTicks);
+                watch.Tick(current, isListening: true, isDiskSlow: false, hasSession: true, LostTicks);
             }
         }
 
@@ -72,6 +72,24 @@ public sealed class HealingLimitTests
         Assert.Equal(followers, watch.Lost);
         Tick(withoutPartitions, 1);
         Assert.Empty(watch.Lost);
+    }
+
+    [Fact]
+    public void Slow_disk_pauses_the_count_of_a_follower_s_silence_without_resetting_it()
+    {
+        const int LostTicks = 10;
+        var (image, contacts) = (_leader.Node!.Image, new FollowerContacts());
+        var watch = new FollowerWatch(_leader.Id, contacts, new ReplicaTable());
+        watch.Tick(image, isListening: true, isDiskSlow: false, hasSession: true, LostTicks);
+        var follower = _world.Hosts.First(host => host != _leader).Id;
+        contacts.OnFetch(follower);
+        for (var tick = 0; tick <= 2 * LostTicks; tick++)
+        {
+            Assert.Empty(watch.Lost);
+            watch.Tick(image, isListening: true, isDiskSlow: tick % 2 == 1, hasSession: true, LostTicks);
+        }
+
+        Assert.Equal([follower], watch.Lost);
     }
 
     private sealed class ReconnectingClient : ISimPeer
