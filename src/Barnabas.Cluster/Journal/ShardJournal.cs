@@ -13,7 +13,8 @@ namespace Barnabas.Cluster.Journal;
 /// </summary>
 internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 {
-    private const long RetryUs = 500_000;
+    private const long RetryUs = 500_000,
+        HealthyWriteUs = 200;
     private const int MaxIdleSyncs = 4;
 
     // The kernel writes all dirty pages at once when it chooses to, and the syncs for acknowledgments then queue behind them.
@@ -289,7 +290,7 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
             Health.FreeSpace.RecordWrite(bytes);
 
             // With synced entries, these are the only writes of the shard's thread.
-            Health.SlowDisk.RecordWrite((endUs - startUs) / fileCount, endUs, Loop);
+            Health.SlowDisk.RecordWrite(endUs - startUs - (fileCount * HealthyWriteUs), endUs, Loop);
         }
 
         if (emptiesCache)

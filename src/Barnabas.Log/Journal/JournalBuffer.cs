@@ -155,10 +155,16 @@ public sealed class JournalBuffer(int capacityBytes)
     /// <summary>Returns the files that have synced entries. They stay open until <see cref="Release"/>.</summary>
     public List<IDiskFile> ListSyncedFiles() => [.. _files.Where(file => file.HasSyncedEntries).Select(file => file.Inner)];
 
-    /// <summary>Returns an action that starts the write-out of the files with synced entries. Run it once, on any thread.</summary>
+    /// <summary>
+    /// Returns an action that starts the write-out of the files with synced entries. It omits the files whose small writes would use up the
+    /// disk's request limit. Run it once, on any thread.
+    /// </summary>
     public Action PrepareWriteOut()
     {
-        var files = _files.Where(file => file.HasSyncedEntries).Select(file => (file.Inner, Lease: file.Retain())).ToList();
+        var files = _files
+            .Where(file => file is { HasSyncedEntries: true, DirtyBytes: >= MaxCachedBytesPerFile })
+            .Select(file => (file.Inner, Lease: file.RetainForWriteOut()))
+            .ToList();
         return () =>
         {
             files.ForEach(file => file.Inner.StartWriteOut());

@@ -44,6 +44,9 @@ internal sealed class JournaledFile : IDiskFile
 
     internal int CachedBytes { get; private set; }
 
+    /// <summary>The bytes that were written back since <see cref="RetainForWriteOut"/>.</summary>
+    internal int DirtyBytes { get; private set; }
+
     /// <summary>Whether a synced journal file has an entry, so that this file must be synced before that one is retired.</summary>
     internal bool HasSyncedEntries { get; private set; }
 
@@ -154,6 +157,7 @@ internal sealed class JournaledFile : IDiskFile
             Volatile.Write(ref _lastExtent, -1);
             Interlocked.Add(ref _fileEnd, CachedBytes);
             _extentCount = 0;
+            DirtyBytes += CachedBytes;
             CachedBytes = 0;
             _buffer.CachedFileCount--;
             Check.That(_buffer.CachedFileCount >= 0 && _fileEnd == _journaledEnd);
@@ -175,9 +179,10 @@ internal sealed class JournaledFile : IDiskFile
         return true;
     }
 
-    /// <summary>Keeps <see cref="Inner"/> open until the caller releases the returned lease.</summary>
-    internal SegmentLease Retain()
+    /// <summary>Resets <see cref="DirtyBytes"/>, and keeps <see cref="Inner"/> open until the returned lease is released.</summary>
+    internal SegmentLease RetainForWriteOut()
     {
+        DirtyBytes = 0;
         _lease.Retain();
         return _lease;
     }
