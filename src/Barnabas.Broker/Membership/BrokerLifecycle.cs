@@ -147,6 +147,21 @@ public sealed class BrokerLifecycle(
     }
 
     /// <summary>
+    /// Sends an immediate heartbeat, because a new controller fences a dead broker only when it has heard from a successor. Call it on the
+    /// metadata loop.
+    /// </summary>
+    public void OnControllerElected()
+    {
+        lock (_lock)
+        {
+            if (_isHeartbeating && !_wantsShutDown)
+            {
+                SendHeartbeat((_, _) => { });
+            }
+        }
+    }
+
+    /// <summary>
     /// Requests a controlled shutdown. <paramref name="done"/> runs on the metadata loop once the broker leads no partitions, after an
     /// error that is not retriable, or after a timeout.
     /// </summary>

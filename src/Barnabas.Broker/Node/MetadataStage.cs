@@ -89,6 +89,7 @@ internal sealed class MetadataStage
             sessionTimeoutMs: config.Quorum.BrokerSessionTimeoutMs
         );
         Driver.OnOtherVoterAdded = Lifecycle.OnOtherVoterAdded;
+        Driver.OnLeaderElected = Lifecycle.OnControllerElected;
         Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle, dependencies.Log);
         SubscribeToMetadata(authorizer);
         MetadataLogOpener.Load(Driver);

@@ -108,6 +108,9 @@ public sealed class QuorumDriver
     /// <summary>Called on the metadata loop when the quorum first has another voter. Set it before <see cref="Start"/>.</summary>
     public Action OnOtherVoterAdded { get; set; } = static () => { };
 
+    /// <summary>Called on the metadata loop when this node learns of a new leader. Set it before <see cref="Start"/>.</summary>
+    public Action OnLeaderElected { get; set; } = static () => { };
+
     /// <summary>Publishes the latest committed metadata. Any thread may use it.</summary>
     public MetadataPublisher Publisher => _context.Publisher;
 
@@ -258,7 +261,6 @@ public sealed class QuorumDriver
         OnWriteResult(Node.StateLog.Failure);
         Drain();
         _timers.Update();
-        _deadBrokers?.ProbeAwaited();
     }
 
     // Running out of resources rejects only this operation, and the next may succeed. Any other I/O error is fatal.
@@ -391,12 +393,18 @@ public sealed class QuorumDriver
     // Publishing after every change keeps the status exact for readers on this loop.
     private void PublishStatus()
     {
+        var previous = Status;
         _context.Status = QuorumStatus.From(Node.Raft, NowMs);
         Counters.Update(Node.Raft, Loop.NowUs);
         if (!HasOtherVoters && Status.Voters.Voters.Any(voter => voter.Key.Id != Node.Raft.Settings.Self.Key.Id))
         {
             _context.HasOtherVoters = true;
             OnOtherVoterAdded();
+        }
+
+        if (Status.LeaderId >= 0 && (Status.LeaderId, Status.LeaderEpoch) != (previous.LeaderId, previous.LeaderEpoch))
+        {
+            OnLeaderElected();
         }
 
         Fetches.OnStateChanged();

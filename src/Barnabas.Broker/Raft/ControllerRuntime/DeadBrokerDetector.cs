@@ -17,7 +17,7 @@ namespace Barnabas.Broker.Raft.ControllerRuntime;
 /// Fences a broker whose process has died, before its session expires. The host of a dead process refuses connections, but so does a
 /// firewall, and Kafka does not require that controllers can reach brokers. A broker is therefore fenced only if it both refuses a
 /// connection and has stopped fetching metadata. The test is delayed unless the broker is a voter or this controller has reached its
-/// address before. It also probes the brokers that would take over, if a fencing waits for them. Owned by the metadata loop.
+/// address before. Owned by the metadata loop.
 /// </summary>
 internal sealed class DeadBrokerDetector(
     QuorumContext context,
@@ -38,7 +38,6 @@ internal sealed class DeadBrokerDetector(
 
     // Which brokers this controller has reached since it became the leader, by broker ID.
     private readonly Dictionary<int, BrokerAddress> _addresses = [];
-    private readonly HashSet<int> _probing = [];
     private object? _verifiedBrokers;
 
     private RaftNode Raft => context.Node.Raft;
@@ -47,7 +46,6 @@ internal sealed class DeadBrokerDetector(
     public void CheckAllBrokers()
     {
         _addresses.Clear();
-        _probing.Clear();
         _verifiedBrokers = null;
         foreach (var broker in context.Publisher.Image.Brokers.Values)
         {
@@ -79,44 +77,6 @@ internal sealed class DeadBrokerDetector(
                 Verify(broker.Id, _addresses[broker.Id] = new BrokerAddress(broker.Epoch), endpoint, RetryMs);
             }
         }
-    }
-
-    /// <summary>Requests a sign of life from each broker that a fencing awaits, because its next heartbeat can take seconds.</summary>
-    public void ProbeAwaited()
-    {
-        var stateMachine = context.Node.Controller.StateMachine;
-        if (stateMachine.Sessions.Awaited.Count == 0)
-        {
-            return;
-        }
-
-        foreach (var id in stateMachine.Sessions.Awaited.ToList())
-        {
-            if (stateMachine.Image.Brokers.Find(id) is { } broker && FindAddress(broker) is { } endpoint && _probing.Add(id))
-            {
-                ProbeAwaited(broker, endpoint);
-            }
-        }
-    }
-
-    // A restarted process fetches metadata and serves its controller listener before it registers, so only this listener proves anything.
-    private void ProbeAwaited(BrokerImage broker, HostAndPort endpoint)
-    {
-        var sentUs = context.Loop.NowUs;
-        Probe(_brokers, endpoint, MaxAttempts, error =>
-        {
-            // The controller checks a postponed fencing periodically, which repeats the probe.
-            _probing.Remove(broker.Id);
-            if (error is PeerFailure.None or PeerFailure.NotLoggedIn)
-            {
-                decide(
-                    new ControllerOperation<object>(
-                        (stateMachine, decision) => BrokerHeartbeats.OnProbed(stateMachine, broker, sentUs, decision),
-                        (_, _) => { }
-                    )
-                );
-            }
-        });
     }
 
     private static string GetClientId(QuorumContext context) => $"controller-{context.Dependencies.Raft.Self.Key.Id}";

@@ -99,7 +99,7 @@ public static class BrokerHeartbeats
     {
         foreach (var id in stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs))
         {
-            MarkDown(stateMachine, id, JointFencing.GetSilentSinceUs(stateMachine));
+            MarkDown(stateMachine, id, diedUs: null);
         }
 
         return FenceDown(stateMachine, decision);
@@ -117,23 +117,10 @@ public static class BrokerHeartbeats
         return FenceDown(stateMachine, decision);
     }
 
-    /// <summary>Records that a broker has responded to a probe that was sent at this time, which may end a postponed fencing.</summary>
-    public static object OnProbed(ControllerStateMachine stateMachine, BrokerImage broker, long sentUs, Decision<MetadataRecord> decision)
-    {
-        if (stateMachine.Image.Brokers.Find(broker.Id)?.Epoch == broker.Epoch)
-        {
-            stateMachine.Sessions.OnAlive(broker.Id, sentUs);
-        }
-
-        // A check reads every partition, so the responses of many brokers share one.
-        return stateMachine.Sessions.Awaited.Count == 0 ? FenceDown(stateMachine, decision) : decision;
-    }
-
-    /// <summary>Fences the <see cref="BrokerSessions.Down"/> brokers, unless they must wait for a sign of life from others.</summary>
+    /// <summary>Fences the <see cref="BrokerSessions.Down"/> brokers, unless their successors may be down too.</summary>
     public static object FenceDown(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        stateMachine.Sessions.SetAwaited(JointFencing.FindAwaited(stateMachine));
-        if (stateMachine.Sessions.Awaited.Count > 0)
+        if (JointFencing.MustWait(stateMachine))
         {
             return decision;
         }
@@ -165,11 +152,11 @@ public static class BrokerHeartbeats
         return decision;
     }
 
-    private static void MarkDown(ControllerStateMachine stateMachine, int brokerId, long timeUs)
+    private static void MarkDown(ControllerStateMachine stateMachine, int brokerId, long? diedUs)
     {
         if (stateMachine.Image.Brokers.Find(brokerId) is { IsFenced: false })
         {
-            stateMachine.Sessions.MarkDown(brokerId, timeUs);
+            stateMachine.Sessions.MarkDown(brokerId, diedUs);
         }
         else
         {

@@ -31,8 +31,8 @@ public static class BrokerRegistrations
         if (!isKnown && before is { IsFenced: false })
         {
             // The previous incarnation has lost its session, or has stopped before this controller's process started.
-            stateMachine.Sessions.MarkDown(before.Id, JointFencing.GetSilentSinceUs(stateMachine));
-            if (stateMachine.Sessions.Down.Count > 1 || JointFencing.FindAwaited(stateMachine).Count > 0)
+            stateMachine.Sessions.MarkDown(before.Id);
+            if (stateMachine.Sessions.Down.Count > 1 || JointFencing.MustWait(stateMachine))
             {
                 // The registration would fence that incarnation alone. Brokers retry after this error.
                 BrokerHeartbeats.FenceDown(stateMachine, decision);

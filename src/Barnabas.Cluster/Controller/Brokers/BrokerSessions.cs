@@ -11,17 +11,14 @@ public sealed class BrokerSessions
     private readonly Dictionary<int, (long HeartbeatUs, long MetadataOffset)> _heartbeats = [];
     private readonly Dictionary<int, long> _shutdownOffsets = [];
     private readonly Dictionary<int, (long Epoch, long Offset)> _fencings = [];
-
-    // When each broker's current registration was last known to run, and by when each broker that is down has stopped.
-    private readonly Dictionary<int, long> _aliveUs = [];
-    private readonly SortedDictionary<int, long> _downUs = [];
-    private SortedSet<int> _awaited = [];
+    private readonly HashSet<int> _inherited = [];
+    private readonly SortedSet<int> _down = [];
 
     /// <summary>The unfenced brokers that have died or lost their sessions, and whose fencing is postponed.</summary>
-    public IReadOnlyCollection<int> Down => _downUs.Keys;
+    public IReadOnlyCollection<int> Down => _down;
 
-    /// <summary>The brokers whose signs of life the fencing of <see cref="Down"/> awaits.</summary>
-    public IReadOnlyCollection<int> Awaited => _downUs.Count > 0 ? _awaited : Array.Empty<int>();
+    /// <summary>When a broker last joined <see cref="Down"/> because it refused a connection.</summary>
+    public long LastDeathUs { get; private set; } = long.MinValue;
 
     /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
     public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
@@ -37,39 +34,35 @@ public sealed class BrokerSessions
     /// <summary>Whether the broker has reported that it replayed the metadata up to <paramref name="offset"/>.</summary>
     public bool HasReplayed(int brokerId, long offset) => _heartbeats.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
 
-    /// <summary>Whether a broker has shown a sign of life since the last broker of <see cref="Down"/> stopped.</summary>
-    public bool HasOutlivedDown(int brokerId) =>
-        _aliveUs.TryGetValue(brokerId, out var aliveUs) && _downUs.Values.All(downUs => aliveUs >= downUs);
+    /// <summary>Whether this controller has received no heartbeat of the broker after <paramref name="timeUs"/>.</summary>
+    public bool IsSilentSince(long timeUs, int brokerId) => _inherited.Contains(brokerId) || !HasHeartbeatAfter(timeUs, brokerId);
 
     /// <summary>Begins a full session for a broker that the previous controller has left unfenced.</summary>
-    public void Inherit(int brokerId, long nowUs) => _heartbeats[brokerId] = (nowUs, -1);
+    public void Inherit(int brokerId, long nowUs)
+    {
+        _heartbeats[brokerId] = (nowUs, -1);
+        _inherited.Add(brokerId);
+    }
 
     /// <summary>Begins or renews a session.</summary>
     public void OnHeartbeat(int brokerId, long nowUs, long metadataOffset)
     {
         _heartbeats[brokerId] = (nowUs, metadataOffset);
-        _downUs.Remove(brokerId);
-        OnAlive(brokerId, nowUs);
+        _inherited.Remove(brokerId);
+        _down.Remove(brokerId);
     }
 
-    /// <summary>Records that the broker's current registration ran at this time or later, without renewing its session.</summary>
-    public void OnAlive(int brokerId, long timeUs)
+    /// <summary>Adds a broker to <see cref="Down"/>. <paramref name="diedUs"/> is the time at which it refused a connection.</summary>
+    public void MarkDown(int brokerId, long? diedUs = null)
     {
-        _aliveUs[brokerId] = Math.Max(timeUs, _aliveUs.GetValueOrDefault(brokerId, timeUs));
-        if (HasOutlivedDown(brokerId))
+        if (_down.Add(brokerId) && diedUs is { } timeUs)
         {
-            _awaited.Remove(brokerId);
+            LastDeathUs = timeUs;
         }
     }
 
-    /// <summary>Adds a broker that had stopped by this time to <see cref="Down"/>, unless it is already there.</summary>
-    public void MarkDown(int brokerId, long timeUs) => _downUs.TryAdd(brokerId, timeUs);
-
-    /// <summary>Replaces <see cref="Awaited"/>.</summary>
-    public void SetAwaited(SortedSet<int> brokerIds) => _awaited = brokerIds;
-
     /// <summary>Removes a broker from <see cref="Down"/>.</summary>
-    public void OnFenced(int brokerId) => _downUs.Remove(brokerId);
+    public void OnFenced(int brokerId) => _down.Remove(brokerId);
 
     /// <summary>Records the metadata offset from which a broker in controlled shutdown leads no partitions.</summary>
     public void SetShutdownOffset(int brokerId, long offset) => _shutdownOffsets[brokerId] = offset;
@@ -93,8 +86,8 @@ public sealed class BrokerSessions
     {
         _heartbeats.Remove(brokerId);
         _shutdownOffsets.Remove(brokerId);
-        _aliveUs.Remove(brokerId);
-        _downUs.Remove(brokerId);
+        _inherited.Remove(brokerId);
+        _down.Remove(brokerId);
     }
 
     /// <summary>Ends all sessions when this controller loses leadership.</summary>
@@ -103,7 +96,7 @@ public sealed class BrokerSessions
         _heartbeats.Clear();
         _shutdownOffsets.Clear();
         _fencings.Clear();
-        _aliveUs.Clear();
-        _downUs.Clear();
+        _inherited.Clear();
+        _down.Clear();
     }
 }

@@ -10,52 +10,45 @@ namespace Barnabas.Cluster.Controller.Brokers;
 /// </summary>
 internal static class JointFencing
 {
-    /// <summary>
-    /// Returns the latest time at which a broker whose session has expired can have stopped. It has missed a heartbeat by then.
-    /// </summary>
-    public static long GetSilentSinceUs(ControllerStateMachine stateMachine) =>
-        stateMachine.NowUs - (stateMachine.Settings.BrokerSessionTimeoutMs * 1000L * 2 / 3);
+    // Processes that are killed together begin to refuse connections within this time.
+    private const long JointDeathUs = 100_000;
 
     /// <summary>
-    /// Returns the brokers for which the fencing of <see cref="BrokerSessions.Down"/> must wait. They would take over a partition, and
-    /// none of its successors has shown a sign of life since the failure. The wait ends with such a sign, or when they are down too.
+    /// Returns whether the fencing of <see cref="BrokerSessions.Down"/> must wait, because it would leave a partition only to brokers that
+    /// may be down too. Those are the brokers without a recent heartbeat, and all other processes just after the death of one.
     /// </summary>
-    public static SortedSet<int> FindAwaited(ControllerStateMachine stateMachine)
+    public static bool MustWait(ControllerStateMachine stateMachine)
     {
         var (image, sessions) = (stateMachine.Image, stateMachine.Sessions);
         var down = sessions.Down.ToHashSet();
-        var silent = image
+        var isDeathRecent = stateMachine.NowUs < sessions.LastDeathUs + JointDeathUs;
+
+        // A broker that has stopped together with one whose session has expired has been silent for at least this long.
+        var silentSinceUs = stateMachine.NowUs - (stateMachine.Settings.BrokerSessionTimeoutMs * 1000L * 2 / 3);
+        var doubtful = image
             .Brokers.Values.Where(broker =>
                 broker.IsActive
                 && !down.Contains(broker.Id)
                 && !stateMachine.IsLocalBroker(broker.Id, broker.IncarnationId)
-                && !sessions.HasOutlivedDown(broker.Id)
+                && (isDeathRecent || sessions.IsSilentSince(silentSinceUs, broker.Id))
             )
             .Select(broker => broker.Id)
             .ToHashSet();
-        SortedSet<int> awaited = [];
-        if (down.Count == 0 || silent.Count == 0)
+        if (down.Count == 0 || doubtful.Count == 0)
         {
-            return awaited;
+            return false;
         }
 
         var election = new LeaderElection(image, stateMachine.Settings);
         List<int> successors = [];
-        Predicate<int> isSilent = silent.Contains;
-        Action<int> addAwaited = id => awaited.Add(id);
-        foreach (var topic in image.Topics.All)
-        {
-            foreach (var partition in topic.Partitions)
+        Predicate<int> isDoubtful = doubtful.Contains;
+        return image
+            .Topics.All.SelectMany(topic => topic.Partitions)
+            .Any(partition =>
             {
                 ListSuccessors(election, partition, down, successors);
-                if (successors.TrueForAll(isSilent))
-                {
-                    successors.ForEach(addAwaited);
-                }
-            }
-        }
-
-        return awaited;
+                return successors.Count > 0 && successors.TrueForAll(isDoubtful);
+            });
     }
 
     // Lists the ISR after the fencing, or nothing if the fencing does not change it.
