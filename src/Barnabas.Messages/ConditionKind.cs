@@ -50,6 +50,9 @@ public enum ConditionKind : sbyte
 
     /// <summary>A follower has committed records that its leader lacks, and keeps a copy. The topic and the partition are set.</summary>
     RecordsTruncated,
+
+    /// <summary>The only complete replica has lost committed records at its end. The topic and the partition are set.</summary>
+    RecordsLost,
 }
 
 /// <summary>How urgent a condition is. The numbers are sent to clients.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Barnabas.Broker.Features;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Log;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Healing;
@@ -9,7 +10,11 @@ namespace Barnabas.Broker.Healing;
 /// Finds lost brokers and unclean elections in the metadata. Every broker reports them, because the affected node may have restarted by the
 /// time that an operator looks. Owned by the metadata loop; any thread may list the conditions.
 /// </summary>
-internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : BrokerFeature
+/// <param name="broker">The broker.</param>
+/// <param name="history">Receives the elections.</param>
+/// <param name="hasSyncedBefore">Returns whether a local log synced its records before this start.</param>
+internal sealed class ClusterIncidents(BrokerContext broker, ConditionHistory history, Func<TopicPartition, bool> hasSyncedBefore)
+    : BrokerFeature
 {
     private volatile ImmutableSortedSet<int> _lost = [];
 
@@ -27,7 +32,7 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
             let after = delta.After.Topics.Find(id)
             where before is not null && after is not null
             from index in Enumerable.Range(0, Math.Min(before.Partitions.Length, after.Partitions.Length))
-            where IsUnclean(before.Partitions[index], after.Partitions[index])
+            where IsUnclean(before.Partitions[index], after.Partitions[index]) && MayHaveLostRecords(delta.After, after, index)
             orderby after.Partitions[index].IsLeaderSynced
             select DescribeElection(after, index);
         foreach (var election in elections.Take(ConditionHistory.MaxPerKind))
@@ -53,6 +58,14 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
     // One delta can contain both an election and the end of the leader's recovery.
     private static bool IsUnclean(PartitionImage before, PartitionImage after) =>
         after.Leader != PartitionImage.NoLeader && (before.HasNoCompleteReplica || (after.IsRecovering && !before.IsRecovering));
+
+    // Only its broker knows whether a single replica has synced. If it has, its recovery reports any loss.
+    private bool MayHaveLostRecords(MetadataImage image, TopicImage topic, int index) =>
+        topic.Partitions[index] is not { Replicas: [var id], IsReelected: true }
+        || (
+            id == broker.Config.NodeId
+            && !(hasSyncedBefore(new(topic.Name, index)) && broker.Live.GetLogConfig(image, topic.Name).SyncsRecords)
+        );
 
     private static Condition DescribeElection(TopicImage topic, int index)
     {
@@ -81,18 +94,15 @@ internal sealed class ClusterIncidents(int nodeId, ConditionHistory history) : B
     private void UpdateLost(MetadataImage before, MetadataImage after)
     {
         var lost = after
-            .Brokers.Values.Where(broker =>
-                broker.IsFenced
-                && broker.Id != nodeId
+            .Brokers.Values.Where(peer =>
+                peer.IsFenced
+                && peer.Id != broker.Config.NodeId
                 && (
-                    _lost.Contains(broker.Id)
-                    || (
-                        !broker.IsInControlledShutdown
-                        && before.Brokers.Find(broker.Id) is { IsFenced: false, IsInControlledShutdown: false }
-                    )
+                    _lost.Contains(peer.Id)
+                    || (!peer.IsInControlledShutdown && before.Brokers.Find(peer.Id) is { IsFenced: false, IsInControlledShutdown: false })
                 )
             )
-            .Select(broker => broker.Id)
+            .Select(peer => peer.Id)
             .ToImmutableSortedSet();
         if (!lost.SetEquals(_lost))
         {

@@ -4,7 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Broker.Healing;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Platform.Disk;
@@ -17,6 +17,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Maintenance;
+using Barnabas.Log;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;
@@ -56,6 +57,9 @@ internal sealed record LogManagerDependencies(
 
     /// <summary>The ID of the registration that this one has replaced, or null.</summary>
     public required Uuid? PreviousIncarnationId { get; init; }
+
+    /// <summary>Receives the losses that recovery finds.</summary>
+    public required ConditionHistory Conditions { get; init; }
 
     /// <summary>The disk failures that preceded the registration, which take their directories offline.</summary>
     public required IReadOnlyDictionary<LogDirectory, IOException> EarlierFailures { get; init; }
@@ -210,6 +214,12 @@ internal sealed class LogManager : IMetadataSubscriber
     /// <summary>Returns the committed records that followers have truncated, or have to. Any thread may call it.</summary>
     public IEnumerable<KeptTail> ListKeptTails() => Directories.All.SelectMany(directory => directory.Shards[0].Tails!.Current);
 
+    /// <summary>
+    /// Returns whether a partition's log synced its records before this start. Any thread may call it once the logs are open.
+    /// </summary>
+    public bool HasSyncedBefore(TopicPartition partition) =>
+        Directories.All.Any(directory => directory.Files.DurableEnds.FindLoaded(partition) is not null);
+
     /// <summary>Returns an error if no online directory has space for a new partition. Any thread may call it.</summary>
     public ApiError CheckFreeSpace() =>
         Directories.All.All(d => !d.IsOnline || d.Health.FreeSpace.IsFull)
@@ -255,7 +265,7 @@ internal sealed class LogManager : IMetadataSubscriber
             maxTasksPerTurn: 1
         );
         var tails = new TailStore(directory.Files.Tails, loop, directory.Health, tail =>
-            _dependencies.Log.Error("replicas", TruncationReports.Format(config.Broker.NodeId, tail))
+            _dependencies.Log.Error("replicas", TruncationReports.Format(TruncationReports.Describe(config.Broker.NodeId, tail)))
         );
         for (var i = 0; i < ShardSet.Count; i++)
         {

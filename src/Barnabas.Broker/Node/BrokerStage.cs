@@ -92,6 +92,7 @@ internal sealed class BrokerStage
             {
                 IncarnationId = metadata.Driver.Dependencies.Node.Controller.IncarnationId,
                 PreviousIncarnationId = metadata.Registration.PreviousIncarnationId,
+                Conditions = Conditions,
                 EarlierFailures = metadata.DirectoryChecks.DiskFailures,
             }
         );
@@ -258,7 +259,7 @@ internal sealed class BrokerStage
             nodeConditions.OnMetadataDamaged(wasSetAside: true);
         }
 
-        _features = [.. _features, nodeConditions, new ClusterIncidents(config.NodeId, Conditions)];
+        _features = [.. _features, nodeConditions, new ClusterIncidents(_broker, Conditions, Logs.HasSyncedBefore)];
         if (TierSettings.IsEnabled(config))
         {
             var tieringPeers = CreatePeers("tiering-requests", $"broker-{config.NodeId}-tiering", featureRandom.Split());

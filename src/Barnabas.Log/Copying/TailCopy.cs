@@ -174,7 +174,8 @@ public sealed class TailCopy : IDisposable
 
     private void Publish(string partial, string path)
     {
-        // A copy from before a power failure can have records that the log has lost since.
+        // A copy from before a power failure can have records that the log has lost since. It is therefore kept even if it began at
+        // another offset, although the directory then has some records twice.
         if (Disk.List(Tail.Path).Any(entry => entry.Name == Path.GetFileName(path) && entry.Length > _copied))
         {
             Disk.Delete(partial);

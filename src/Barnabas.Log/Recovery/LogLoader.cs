@@ -277,6 +277,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             {
                 HoleOffset = _holeOffset,
                 SavedTail = _savedTail,
+                LostTail = FindLostTail(),
                 Missing = [.. segments.Select(segment => segment.MissingBefore).OfType<MissingRange>()],
                 CorruptSwaps = _corruptSwaps,
                 Rebuilt = _rebuilt,
@@ -429,11 +430,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var segment = new Segment(_disk, _directory, baseOffsets[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
         var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(baseOffsets, index));
         var isShortened = index < baseOffsets.Count - 1 && _inventory.IsDamaged(segment.BaseOffset);
-        var epochs = scan.Run(
-            _epochs,
-            () => !isShortened && HasValidBatchAfter(baseOffsets, index),
-            TruncatesAtHole || (SyncsRecords && !request.IsClean) ? DurableEnd : long.MaxValue
-        );
+        var epochs = scan.Run(_epochs, () => !isShortened && HasValidBatchAfter(baseOffsets, index), EndsLog);
         if (isShortened || segment.CorruptRanges is not null)
         {
             request.BeforeRepair?.Invoke();
@@ -535,10 +532,23 @@ internal sealed class LogLoader(LogOpenRequest request)
     // few seconds, in which a hole is kept and repaired like corruption.
     private long DurableEnd => Math.Max(_recoveryPoint, request.DurableEndOffset ?? 0);
 
-    // A producer would store a batch after a hole again, when it retries the lost one.
     private bool SyncsRecords => request.DurableEndOffset is not null;
 
-    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= DurableEnd;
+    // A log that syncs has acknowledged nothing after a hole, and a producer would store those batches again when it retries the lost one.
+    // Changed bits are no hole, so the batches after them may be acknowledged.
+    private bool EndsLog(CorruptRange range) =>
+        range.FirstOffset >= DurableEnd
+        && (TruncatesAtHole || (SyncsRecords && !request.IsClean && UnflushedTail.IsUnwritten(_disk, _directory, range)));
+
+    private bool IsUnflushed(CorruptRange range) => RemovesHoles && !SyncsRecords && range.FirstOffset >= DurableEnd;
+
+    // A follower's truncation leaves the durable end too high for some seconds, but not the high watermark.
+    private LostRecords? FindLostTail() =>
+        Math.Min(request.DurableEndOffset ?? 0, request.HighWatermark) is var committedEnd
+        && committedEnd > _logEnd
+        && !request.TruncatesAtHole
+            ? new LostRecords(_logEnd, committedEnd)
+            : null;
 
     private bool RemovesHoles => request.RemovesHoles && !request.IsClean;
 

@@ -30,7 +30,7 @@ public sealed record LogOpenRequest
 
     /// <summary>
     /// The checkpointed <see cref="PartitionLog.DurableEndOffset"/> of a log that syncs its records, or null. Invalid bytes below it are
-    /// corruption. Above it, they end the log, because no later record can have been acknowledged unless the disk has corrupted them.
+    /// corruption. Above it, they end the log if they look unwritten, because no later record can then have been acknowledged.
     /// </summary>
     public long? DurableEndOffset { get; init; }
 
@@ -87,6 +87,9 @@ public sealed record RecoveryReport(
     /// <summary>The file that has the bytes from <see cref="HoleOffset"/> on, if they may be the only copy; or null.</summary>
     public string? SavedTail { get; init; }
 
+    /// <summary>The committed records that were on disk and are missing at the end, if no other replica is known to have them.</summary>
+    public LostRecords? LostTail { get; init; }
+
     /// <summary>The records of flushed segments that another program has deleted or shortened.</summary>
     public IReadOnlyList<MissingRange> Missing { get; init; } = [];
 
@@ -97,7 +100,7 @@ public sealed record RecoveryReport(
     public IReadOnlyList<string> Rebuilt { get; init; } = [];
 }
 
-/// <summary>Unflushed records that a power failure lost from the middle of a log, while later records survived.</summary>
+/// <summary>A range of records that a log has lost.</summary>
 /// <param name="FirstOffset">The first lost offset.</param>
-/// <param name="NextOffset">The first surviving offset after them.</param>
+/// <param name="NextOffset">The offset after them.</param>
 public sealed record LostRecords(long FirstOffset, long NextOffset);

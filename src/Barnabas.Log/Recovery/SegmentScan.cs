@@ -33,8 +33,8 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// <summary>Scans the file.</summary>
     /// <param name="epochs">The leader epochs before this segment.</param>
     /// <param name="hasValidSegmentAfter">Returns whether a later segment starts with a valid batch.</param>
-    /// <param name="stopFromOffset">The offset from which the scan stops at invalid bytes instead of skipping them.</param>
-    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> hasValidSegmentAfter, long stopFromOffset = long.MaxValue)
+    /// <param name="endsLog">Returns whether the scan stops at invalid bytes instead of skipping them.</param>
+    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> hasValidSegmentAfter, Predicate<CorruptRange>? endsLog = null)
     {
         var (position, validEnd) = (0L, 0L);
         while (position < fileBytes)
@@ -55,16 +55,21 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
                 break;
             }
 
-            if (_next >= stopFromOffset)
+            var end = validPosition < 0 ? fileBytes : validPosition;
+            var range = new CorruptRange(
+                segment.BaseOffset,
+                (int)position,
+                (int)end,
+                _next,
+                validPosition < 0 ? long.MaxValue : nextOffset
+            );
+            if (endsLog?.Invoke(range) == true)
             {
                 EndsAtHole = true;
                 break;
             }
 
-            var end = validPosition < 0 ? fileBytes : validPosition;
-            segment.Skip(
-                new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset)
-            );
+            segment.Skip(range);
             position = end;
         }
 

@@ -10,6 +10,9 @@ namespace Barnabas.Log.Recovery;
 /// </summary>
 public static class UnflushedTail
 {
+    /// <summary>The end of the name of a saved tail.</summary>
+    public const string Suffix = ".tail.damaged";
+
     private const int SectorBytes = 512,
         CopyBytes = 1 << 20;
 
@@ -40,10 +43,10 @@ public static class UnflushedTail
             );
     }
 
-    /// <summary>Copies the log from a position of a segment to its end into a file that no program reads, and returns its path.</summary>
+    /// <summary>Copies the log from a position of a segment to its end into a file that no broker reads, and returns its path.</summary>
     public static string Save(IDisk disk, string directory, long baseOffset, int position, long nowMs)
     {
-        var path = SegmentNames.GetPath(directory, baseOffset, $".{nowMs}.tail.damaged");
+        var path = SegmentNames.GetPath(directory, baseOffset, $".{nowMs}{Suffix}");
         var buffer = new byte[CopyBytes];
         using (var copy = disk.Open(path, FileOpen.CreateOrTruncate))
         {

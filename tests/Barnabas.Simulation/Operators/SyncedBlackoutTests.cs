@@ -125,6 +125,60 @@ public sealed class SyncedBlackoutTests
         Assert.Equal(2, world.Controllers[0].Node!.Image.Topics.Find("orders")!.Partitions[0].Leader);
     }
 
+    [Fact]
+    public void Failover_after_one_kill_waits_neither_for_a_broker_that_hangs_nor_for_a_connection_to_it()
+    {
+        var world = Start(new OperatorWorld(1, ClusterLayout.OneController, moreBrokers: 1), replicas: 2);
+        world.RunFor(3000);
+        var controller = world.Controllers[0];
+        world.Network.BlockCalls(controller.Address, world.Brokers[1].Address);
+        world.Network.BlockCalls(world.Brokers[1].Address, controller.Address);
+        CutPower(world.Brokers[0]);
+        world.RunFor(200);
+        Assert.True(controller.Node!.Image.Brokers.Find(1)!.IsFenced);
+    }
+
+    [Fact]
+    public void New_controller_fences_a_dead_broker_before_the_next_periodic_heartbeat()
+    {
+        var world = Start(
+            1,
+            ClusterLayout.ThreeControllers,
+            ("broker.heartbeat.interval.ms", "20000"),
+            ("broker.session.timeout.ms", "60000")
+        );
+        CutPower(world.Brokers[0], world.Controllers.Single(host => host.Node!.QuorumLeaderEpoch is not null));
+        world.RunFor(10_000);
+        Assert.True(world.Brokers[1].Node!.Image.Brokers.Find(1)!.IsFenced);
+    }
+
+    [Theory]
+    [InlineData("true", false, null), InlineData("true", true, ConditionKind.RecordsLost)]
+    [InlineData("false", false, ConditionKind.UncleanElection)]
+    public void Single_replica_reports_a_crash_only_if_records_may_be_lost(string flushes, bool isShortened, ConditionKind? expected)
+    {
+        var world = Start(
+            new OperatorWorld(1, ClusterLayout.OneController),
+            replicas: 1,
+            (FlushKey, flushes),
+            ("barnabas.log.journal", "off")
+        );
+        world.RunFor(6000);
+        var host = world.Brokers[0];
+        CutPower(host);
+        if (isShortened)
+        {
+            Damage(host, hasHole: false);
+        }
+
+        Open(world, host);
+        world.RunFor(1000);
+        var reports = world
+            .Brokers.SelectMany(each => each.Node!.Broker.Conditions.Describe().Conditions)
+            .Where(each => each is { Topic: "orders", Partition: 0 });
+        Assert.Equal(expected, (ConditionKind?)reports.SingleOrDefault()?.Kind);
+    }
+
     [Theory, InlineData("off"), InlineData("on")]
     [Trait("Category", "Slow")]
     public void Replica_qualifies_after_a_crash_at_any_step_of_its_recovery(string background)

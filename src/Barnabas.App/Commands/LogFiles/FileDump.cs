@@ -12,6 +12,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Inspection;
+using Barnabas.Log.Recovery;
 using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
@@ -27,6 +28,9 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         SegmentPattern = "????????????????????" + LogSuffix,
         SnapshotSuffix = ".checkpoint",
         MetadataTopic = "__cluster_metadata";
+
+    /// <summary>The suffixes of files with record batches.</summary>
+    private static readonly string[] BatchFileSuffixes = [LogSuffix, SnapshotSuffix, UnflushedTail.Suffix];
 
     /// <summary>The suffixes of text files.</summary>
     private static readonly string[] TextFileSuffixes =
@@ -110,7 +114,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             Write($"{path}\n");
         }
 
-        if (name.EndsWith(LogSuffix, StringComparison.Ordinal) || name.EndsWith(SnapshotSuffix, StringComparison.Ordinal))
+        if (BatchFileSuffixes.Any(name.EndsWith))
         {
             PrintBatches(path, name.EndsWith(SnapshotSuffix, StringComparison.Ordinal));
         }

@@ -1,6 +1,7 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Features;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions.DiskHealth;
@@ -268,7 +269,13 @@ internal sealed class StartupLogLoader(
 
     private void ReportRecovery(TopicPartition partition, RecoveryReport report)
     {
-        if (report.HoleOffset is { } hole)
+        if (report.LostTail is { } tail)
+        {
+            var loss = TruncationReports.Describe(dependencies.Config.Broker.NodeId, partition, tail, report.SavedTail);
+            dependencies.Conditions.Record(loss, ConditionHistory.RetentionMs);
+            dependencies.Log.Error("recovery", TruncationReports.Format(loss));
+        }
+        else if (report.HoleOffset is { } hole)
         {
             dependencies.Log.Warn(
                 "recovery",

@@ -298,7 +298,13 @@ public sealed class PositionTests(BrokersFixture brokers)
     public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string reason)
     {
         using var folder = new TempFolder();
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.Path });
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                DataDirectory = folder.Path,
+                Config = new Dictionary<string, string> { ["barnabas.log.journal"] = "off" },
+            }
+        );
         BrokersFixture.CreateTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a");
         using (

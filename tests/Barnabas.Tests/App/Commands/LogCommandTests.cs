@@ -19,6 +19,8 @@ public sealed class LogCommandTests(CommandShell shell)
             barnabas topic create again --partitions 1
             printf 'k\t\033[31m%0100d\n' 7 | barnabas produce lines -f '%k\t%v' -X compression.type=lz4
             barnabas log dump {data}/lines-0 | sed 's/"time":"[^"]*"/TIME/; s/producer [0-9]*/producer N/; s/[0-9]* bytes/N bytes/'
+            cp {data}/lines-0/*.log {data}/lines-0/0.1.tail.damaged
+            barnabas log dump {data}/lines-0/0.1.tail.damaged -o jsonl | wc -l
             barnabas log dump {data}/lines-0 -o jsonl | barnabas produce again -i jsonl
             barnabas consume again --from start --exit -o '%k=%v'
             barnabas log dump {data}/lines-0/partition.metadata | head -2 | tail -1
@@ -29,6 +31,7 @@ public sealed class LogCommandTests(CommandShell shell)
                 $"{data}/lines-0/00000000000000000000.log",
                 "offsets 0 to 0 at byte 0: N bytes, epoch 0, lz4, producer N with epoch 0 and sequence 0",
                 """  {"topic":"lines","partition":0,"offset":0,TIME,"key":"k","value":"\u001B[31m""" + Value + "\"}",
+                "1",
                 "k=\u001b[31m" + Value,
                 "version: 0",
             ],

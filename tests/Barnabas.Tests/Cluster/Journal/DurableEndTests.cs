@@ -1,6 +1,7 @@
 using Barnabas.Cluster.Journal;
 using Barnabas.Log;
 using Barnabas.Log.Journal;
+using Barnabas.Log.Recovery;
 
 namespace Barnabas.Tests.Cluster.Journal;
 
@@ -10,14 +11,14 @@ namespace Barnabas.Tests.Cluster.Journal;
 /// </summary>
 public sealed class DurableEndTests
 {
-    [Fact]
-    public void Invalid_batch_below_the_durable_end_is_corruption_and_is_kept()
+    [Theory, InlineData(1), InlineData(3)]
+    public void Changed_bit_before_a_valid_batch_is_corruption_and_is_kept(int offset)
     {
         using var fixture = CreateCrashed(JournalMode.Off);
-        var bytes = Corrupt(fixture, offset: 1);
+        var bytes = Corrupt(fixture, offset);
         fixture.Replay();
         var report = fixture.Open(0).Report;
-        Assert.Equal((1L, 0, null), (Assert.Single(report.CorruptRanges).FirstOffset, report.Lost.Count, report.HoleOffset));
+        Assert.Equal((offset, 0, null), (Assert.Single(report.CorruptRanges).FirstOffset, report.Lost.Count, report.HoleOffset));
         Assert.Equal(bytes, File.ReadAllBytes(fixture.GetSegmentPath(0)));
     }
 
@@ -25,11 +26,14 @@ public sealed class DurableEndTests
     public void Hole_above_the_durable_end_ends_the_log_and_the_rest_is_kept_aside()
     {
         using var fixture = CreateCrashed(JournalMode.Off);
-        var bytes = Corrupt(fixture, offset: 3);
+        var bytes = File.ReadAllBytes(fixture.GetSegmentPath(0));
+        Array.Clear(bytes, bytes.Length / 5 * 3, bytes.Length / 5);
+        File.WriteAllBytes(fixture.GetSegmentPath(0), bytes);
         fixture.Replay();
         var (offsets, report) = fixture.Recover(0);
         Assert.Equal([0, 1, 2], offsets);
         Assert.Equal(bytes[(bytes.Length / 5 * 3)..], File.ReadAllBytes(report.SavedTail!));
+        Assert.Null(report.LostTail);
     }
 
     [Fact]
@@ -40,8 +44,18 @@ public sealed class DurableEndTests
         var bytes = Corrupt(fixture, offset: 4);
         fixture.Replay();
         var report = fixture.Open(0).Report;
-        Assert.Equal(4, report.HoleOffset);
+        Assert.Equal((4, new LostRecords(4, 5)), (report.HoleOffset, report.LostTail));
         Assert.Equal(bytes[(bytes.Length / 5 * 4)..], File.ReadAllBytes(report.SavedTail!));
+    }
+
+    [Fact]
+    public void Segment_that_ends_at_a_batch_below_the_durable_end_has_lost_records()
+    {
+        using var fixture = CreateCrashed(JournalMode.Off);
+        var bytes = File.ReadAllBytes(fixture.GetSegmentPath(0));
+        File.WriteAllBytes(fixture.GetSegmentPath(0), bytes[..(bytes.Length / 5)]);
+        fixture.Replay();
+        Assert.Equal(new LostRecords(1, 3), fixture.Open(0).Report.LostTail);
     }
 
     [Fact]

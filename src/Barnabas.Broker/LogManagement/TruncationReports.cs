@@ -1,10 +1,12 @@
 using Barnabas.Broker.Features;
+using Barnabas.Log;
 using Barnabas.Log.Directories;
+using Barnabas.Log.Recovery;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Healing;
+namespace Barnabas.Broker.LogManagement;
 
-/// <summary>Describes the committed records that a follower has to truncate. Stateless.</summary>
+/// <summary>Describes the committed records that are gone from the end of a log. Stateless.</summary>
 internal static class TruncationReports
 {
     /// <summary>Returns the condition, which lasts until the operator deletes the directory.</summary>
@@ -32,10 +34,26 @@ internal static class TruncationReports
         };
     }
 
-    /// <summary>Returns the message for the log.</summary>
-    public static string Format(int nodeId, KeptTail tail)
+    /// <summary>
+    /// Returns the condition for records that a recovery has not found. <paramref name="savedPath"/> has their invalid bytes.
+    /// </summary>
+    public static Condition Describe(int nodeId, TopicPartition partition, LostRecords lost, string? savedPath)
     {
-        var condition = Describe(nodeId, tail);
-        return $"{condition.Cause}: {condition.Action}; {condition.Remedy}";
+        var cause = $"{partition} has lost the committed records from {lost.FirstOffset} to {lost.NextOffset - 1}, which were on disk";
+        return new(ConditionKind.RecordsLost, $"{partition}")
+        {
+            Topic = partition.Topic,
+            Partition = partition.Partition,
+            Severity = ConditionSeverity.Critical,
+            Cause = cause,
+            PastCause = cause,
+            Action =
+                $"broker {nodeId} continues at offset {lost.FirstOffset}"
+                + (savedPath is null ? "" : $", and keeps the rest in {savedPath}"),
+            Remedy = "check the disk, produce the records again, and reset the groups whose offsets are beyond that offset",
+        };
     }
+
+    /// <summary>Returns the message for the log.</summary>
+    public static string Format(Condition condition) => $"{condition.Cause}: {condition.Action}; {condition.Remedy}";
 }
