@@ -127,7 +127,9 @@ internal sealed class TieredPartition(Func<int> getPort, string topic = "t", int
             TimeoutMs = 30_000,
             Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = index, Offset = offset }] }],
         };
-        return Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode;
+
+        // The deletion of a corrupt batch can reopen the log before the response, which waits for a sync.
+        return Polling.Retry(() => Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode, IsRetriable);
     }
 
     public T Call<T>(IMessage request, short version)

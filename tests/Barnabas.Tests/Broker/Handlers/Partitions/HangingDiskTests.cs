@@ -138,8 +138,9 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t", Directories.Length, "barnabas.flush.on.ack=true");
         Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));
         using var client = _node.Connect();
+        var tooLargeForJournal = PartitionServer.Batch(new string('x', 70_000));
         client.SendMessage(
-            PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]),
+            PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, tooLargeForJournal))]),
             9
         );
         Polling.Until(() => _hanging == Directories.Length);
