@@ -51,7 +51,7 @@ public enum ConditionKind : sbyte
     /// <summary>A follower has committed records that its leader lacks, and keeps a copy. The topic and the partition are set.</summary>
     RecordsTruncated,
 
-    /// <summary>The only complete replica has lost committed records at its end. The topic and the partition are set.</summary>
+    /// <summary>The only complete replica has lost records at its end. The topic and the partition are set.</summary>
     RecordsLost,
 }
 

@@ -217,6 +217,7 @@ internal sealed class LogManager : IMetadataSubscriber
     /// <summary>
     /// Returns whether a partition's log synced its records before this start. Any thread may call it once the logs are open.
     /// </summary>
+    /// <remarks>Kafka and version 0.3.0 ignore the checkpoint, so it can be from a run before theirs.</remarks>
     public bool HasSyncedBefore(TopicPartition partition) =>
         Directories.All.Any(directory => directory.Files.DurableEnds.FindLoaded(partition) is not null);
 

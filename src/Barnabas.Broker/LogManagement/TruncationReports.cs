@@ -49,8 +49,25 @@ internal static class TruncationReports
             PastCause = cause,
             Action =
                 $"broker {nodeId} continues at offset {lost.FirstOffset}"
-                + (savedPath is null ? "" : $", and keeps the rest in {savedPath}"),
-            Remedy = "check the disk, produce the records again, and reset the groups whose offsets are beyond that offset",
+                + (savedPath is null ? "" : $", and keeps the invalid bytes in {savedPath}"),
+            Remedy = $"check the disk, reset the groups whose offsets are above {lost.FirstOffset}, and produce the records again",
+        };
+    }
+
+    /// <summary>Returns the event of a recovery that has truncated the only complete replica at a hole above its checkpoints.</summary>
+    public static Condition DescribeHole(int nodeId, TopicPartition partition, long offset, string savedPath)
+    {
+        const string Remedy = "nothing after a power failure; otherwise check the disk, because the rest may have acknowledged records";
+        var cause = $"{partition} had missing or corrupt records at offset {offset} after a crash";
+        return new(ConditionKind.RecordsLost, $"{partition}")
+        {
+            Topic = partition.Topic,
+            Partition = partition.Partition,
+            Cause = cause,
+            PastCause = cause,
+            Action = $"broker {nodeId} truncated the log there, and keeps the rest in {savedPath}",
+            Remedy = Remedy,
+            FollowUp = Remedy,
         };
     }
 

@@ -22,6 +22,7 @@ public sealed class JournalBuffer(int capacityBytes)
 
     // Enough for a large write. The limit also bounds the extents that a reader visits.
     private const int MaxCachedBytesPerFile = 64 << 10;
+    private const int MinWriteOutBytes = 64 << 10;
 
     private readonly List<(PartitionLog Log, Extent Extent)> _frame = [];
     private readonly Queue<JournaledFile> _pending = [];
@@ -162,7 +163,7 @@ public sealed class JournalBuffer(int capacityBytes)
     public Action PrepareWriteOut()
     {
         var files = _files
-            .Where(file => file is { HasSyncedEntries: true, DirtyBytes: >= MaxCachedBytesPerFile })
+            .Where(file => file is { HasSyncedEntries: true, DirtyBytes: >= MinWriteOutBytes })
             .Select(file => (file.Inner, Lease: file.RetainForWriteOut()))
             .ToList();
         return () =>

@@ -436,7 +436,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             request.BeforeRepair?.Invoke();
         }
 
-        if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
+        if (segment.CorruptRanges?.Where(IsRemovable).ToArray() is { Length: > 0 } holes)
         {
             return ScanSegment(baseOffsets, index, RemoveHoles(segment, holes, NextBase(baseOffsets, index)), modifiedMs);
         }
@@ -535,14 +535,15 @@ internal sealed class LogLoader(LogOpenRequest request)
     private bool SyncsRecords => request.DurableEndOffset is not null;
 
     // A log that syncs has acknowledged nothing after a hole, and a producer would store those batches again when it retries the lost one.
-    // Changed bits are no hole, so the batches after them may be acknowledged.
+    // Changed bits are no hole, so the batches after them may be acknowledged. A corrupt batch that has zeros is mistaken for one.
     private bool EndsLog(CorruptRange range) =>
         range.FirstOffset >= DurableEnd
         && (TruncatesAtHole || (SyncsRecords && !request.IsClean && UnflushedTail.IsUnwritten(_disk, _directory, range)));
 
-    private bool IsUnflushed(CorruptRange range) => RemovesHoles && !SyncsRecords && range.FirstOffset >= DurableEnd;
+    private bool IsRemovable(CorruptRange range) => RemovesHoles && !SyncsRecords && range.FirstOffset >= DurableEnd;
 
-    // A follower's truncation leaves the durable end too high for some seconds, but not the high watermark.
+    // A truncation leaves the durable end too high for some seconds. Only one after an unclean election does that to the high watermark
+    // too, and its records are then reported twice.
     private LostRecords? FindLostTail() =>
         Math.Min(request.DurableEndOffset ?? 0, request.HighWatermark) is var committedEnd
         && committedEnd > _logEnd

@@ -111,6 +111,18 @@ public sealed class SyncedBlackoutTests
     }
 
     [Fact]
+    public void Two_killed_brokers_return_without_a_third_that_went_silent_with_them()
+    {
+        var world = Start(new OperatorWorld(1, ClusterLayout.OneController, moreBrokers: 1));
+        world.RunFor(3000);
+        world.Network.BlockCalls(world.Controllers[0].Address, world.Brokers[2].Address);
+        CutPower(world.Brokers);
+        world.RunFor(2000);
+        Open(world, world.Brokers[..2]);
+        AssertLeadersHaveAllRecords(world);
+    }
+
+    [Fact]
     public void Failover_after_one_kill_does_not_wait_for_a_heartbeat()
     {
         var world = Start(
@@ -153,9 +165,9 @@ public sealed class SyncedBlackoutTests
     }
 
     [Theory]
-    [InlineData("true", false, null), InlineData("true", true, ConditionKind.RecordsLost)]
-    [InlineData("false", false, ConditionKind.UncleanElection)]
-    public void Single_replica_reports_a_crash_only_if_records_may_be_lost(string flushes, bool isShortened, ConditionKind? expected)
+    [InlineData("true", null, null), InlineData("false", null, ConditionKind.UncleanElection)]
+    [InlineData("true", false, ConditionKind.RecordsLost), InlineData("true", true, ConditionKind.RecordsLost)]
+    public void Single_replica_reports_a_crash_only_if_records_may_be_lost(string flushes, bool? hasHole, ConditionKind? expected)
     {
         var world = Start(
             new OperatorWorld(1, ClusterLayout.OneController),
@@ -164,11 +176,16 @@ public sealed class SyncedBlackoutTests
             ("barnabas.log.journal", "off")
         );
         world.RunFor(6000);
+        for (var i = 0; hasHole == true && i < 6; i++)
+        {
+            Write(world);
+        }
+
         var host = world.Brokers[0];
         CutPower(host);
-        if (isShortened)
+        if (hasHole is not null)
         {
-            Damage(host, hasHole: false);
+            Damage(host, hasHole.Value);
         }
 
         Open(world, host);

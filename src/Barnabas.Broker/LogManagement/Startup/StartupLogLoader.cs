@@ -275,16 +275,18 @@ internal sealed class StartupLogLoader(
             dependencies.Conditions.Record(loss, ConditionHistory.RetentionMs);
             dependencies.Log.Error("recovery", TruncationReports.Format(loss));
         }
+        else if (report is { HoleOffset: { } offset, SavedTail: { } path })
+        {
+            var truncation = TruncationReports.DescribeHole(dependencies.Config.Broker.NodeId, partition, offset, path);
+            dependencies.Conditions.Record(truncation);
+            dependencies.Log.Warn("recovery", TruncationReports.Format(truncation));
+        }
         else if (report.HoleOffset is { } hole)
         {
             dependencies.Log.Warn(
                 "recovery",
                 $"{partition}: truncated the log to offset {hole}, where records are missing or corrupt; "
-                    + (
-                        report.SavedTail is { } path
-                            ? $"the rest is kept in {path}, and has acknowledged records if the disk has corrupted it"
-                            : "this replica fetches the records from the leader again"
-                    )
+                    + "this replica fetches the records from the leader again"
             );
         }
         else if (report.BytesTruncated > 0)

@@ -25,6 +25,9 @@ internal static class JointFencing
 
         // A broker that has stopped together with one whose session has expired has been silent for at least this long.
         var silentSinceUs = stateMachine.NowUs - (stateMachine.Settings.BrokerSessionTimeoutMs * 1000L * 2 / 3);
+
+        // A failure of several brokers is worth the wait for another heartbeat.
+        silentSinceUs = down.Count > 1 ? Math.Max(silentSinceUs, sessions.LastDeathUs) : silentSinceUs;
         var doubtful = image
             .Brokers.Values.Where(broker =>
                 broker.IsActive
