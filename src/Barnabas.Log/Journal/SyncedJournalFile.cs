@@ -11,7 +11,9 @@ namespace Barnabas.Log.Journal;
 public sealed class SyncedJournalFile : IDisposable
 {
     private const int MinGrowthBytes = 16 << 10,
-        MaxGrowthBytes = 1 << 20;
+        SmallFrameGrowthBytes = 128 << 10,
+        MaxGrowthBytes = 1 << 20,
+        FramesPerGrowth = 16;
 
     // Writing zeros first would cost a larger frame more than the requests that it saves.
     private const int MaxPaddedFrameBytes = 128 << 10;
@@ -43,7 +45,10 @@ public sealed class SyncedJournalFile : IDisposable
     {
         var frameBytes = frame.BlockBytes;
         var isPadded = _sizeBytes + frameBytes > _length && frameBytes <= MaxPaddedFrameBytes;
-        var bytes = frame.Seal(_salt, frameBytes + (isPadded ? (int)Math.Clamp(_length, MinGrowthBytes, MaxGrowthBytes) : 0));
+
+        // The frame's acknowledgments wait for the zeros, so larger steps would raise the p99 latency of small frames.
+        var maxGrowth = Math.Clamp((long)frameBytes * FramesPerGrowth, SmallFrameGrowthBytes, MaxGrowthBytes);
+        var bytes = frame.Seal(_salt, frameBytes + (isPadded ? (int)Math.Clamp(_length, MinGrowthBytes, maxGrowth) : 0));
         FaultPoint.Here("journal.before-append");
         _file.Write(bytes, _sizeBytes);
         FaultPoint.Here("journal.before-sync");
