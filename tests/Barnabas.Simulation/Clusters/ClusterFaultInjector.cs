@@ -1,3 +1,4 @@
+using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
@@ -5,7 +6,6 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Seams;
-using System.Net;
 
 namespace Barnabas.Simulation.Clusters;
 
