@@ -144,7 +144,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
             9
         );
         Polling.Until(() => _hanging == Directories.Length);
-        _node.CreateTopic("u");
+        _node.CreateTopic("u", 1, "barnabas.flush.on.ack=false");
         Assert.Equal(ErrorCode.None, Produce("u", 0));
     }
 
