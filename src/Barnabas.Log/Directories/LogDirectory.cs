@@ -561,12 +561,17 @@ public sealed class LogDirectory : IDisposable
                 IsReplicated = isReplicated,
                 BeforeRepair = beforeRepair,
                 RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
-                DurableEndOffset = DurableEnds.FindLoaded(partition),
+                DurableEndOffset = FindDurableEnd(partition, config),
                 LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
                 HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,
                 FirstDirtyOffset = CleanerOffsets.FindLoaded(partition) ?? -1,
             }
         );
+
+    // A log that was created or moved here since the last checkpoint has no entry. Without any entries, the directory may come from a
+    // program that has acknowledged records after a hole.
+    private long? FindDurableEnd(TopicPartition partition, LogConfig config) =>
+        DurableEnds.FindLoaded(partition) ?? (config.SyncsRecords && DurableEnds.HadEntries && partition.Topic != MetadataTopic ? 0 : null);
 
     // A directory from a container image layer cannot be renamed as a whole. partition.metadata, which identifies the topic, is moved last.
     private void MoveFiles(string from, string to)

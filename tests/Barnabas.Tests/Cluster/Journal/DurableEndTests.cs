@@ -37,6 +37,21 @@ public sealed class DurableEndTests
     }
 
     [Fact]
+    public void Hole_also_ends_a_log_that_is_newer_than_the_checkpoint()
+    {
+        using var fixture = new JournalFixture(JournalMode.Off, partitions: 2, new LogConfig { FlushOnAck = true });
+        fixture.WriteCheckpoints(first: 1);
+        fixture.Append();
+        fixture.Append();
+        fixture.Crash();
+        var bytes = File.ReadAllBytes(fixture.GetSegmentPath(0));
+        Array.Clear(bytes, bytes.Length / 3, bytes.Length / 3);
+        File.WriteAllBytes(fixture.GetSegmentPath(0), bytes);
+        fixture.Replay();
+        Assert.Equal([0], fixture.Recover(0).Offsets);
+    }
+
+    [Fact]
     public void Invalid_last_batch_below_the_durable_end_is_reported_and_kept_aside()
     {
         using var fixture = CreateCrashed(JournalMode.Off);

@@ -158,8 +158,8 @@ internal sealed class JournalFixture : IDisposable
         return _directory.ReplayJournal(discardsMissing);
     }
 
-    /// <summary>Writes the high watermarks and the durable end offsets.</summary>
-    public void WriteCheckpoints() => new Checkpoints(_directory, () => Replicas).WriteHighWatermarks();
+    /// <summary>Writes the high watermarks and the durable end offsets, from one partition on.</summary>
+    public void WriteCheckpoints(int first = 0) => new Checkpoints(_directory, () => Replicas[first..]).WriteHighWatermarks();
 
     /// <summary>Recovers a log after <see cref="Replay"/>, and reads it.</summary>
     public (long[] Offsets, RecoveryReport Report) Recover(int partition)
