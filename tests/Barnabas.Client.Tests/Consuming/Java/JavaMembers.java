@@ -65,7 +65,8 @@ public class JavaMembers {
         @Override public void run() {
             try (consumer) {
                 consumer.subscribe(topics, this);
-                while (!isLeaving) {
+                // A commit fails during a rebalance, which closing the consumer does not complete.
+                while (!isLeaving || !read.isEmpty()) {
                     for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(50))) {
                         say("read " + record.value());
                         read.put(new TopicPartition(record.topic(), record.partition()), new OffsetAndMetadata(record.offset() + 1));

@@ -33,7 +33,12 @@ public sealed class ForwardingTests : IAsyncDisposable
             resumed = new();
         disk.Before = (call, path) =>
         {
-            if (call == "sync" && path.Contains("__cluster_metadata") && stalled.TrySetResult())
+            if (
+                call == "sync"
+                && path.Contains("__cluster_metadata")
+                && path.EndsWith(".log", StringComparison.Ordinal)
+                && stalled.TrySetResult()
+            )
             {
                 resumed.Task.Wait(Polling.Limit);
             }
